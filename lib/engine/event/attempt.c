@@ -437,17 +437,20 @@ static LII_COLD attempt_result attempt_start(lii_lane *lane, const li_lease *lea
     return STARTED;
 }
 
-/* An execution stays on the version that it began with, wherever the alias of its lane leads by now (DUR-4). */
-static LII_COLD const char *qualifier_of(const lii_lane *lane, const li_lease *lease, char version[24])
+/* Returns the qualifier that this attempt runs. An execution stays on the version that it began with, wherever the alias of its lane
+ * leads by now (DUR-4). */
+static LII_COLD const char *qualifier_of(lii_lane *lane, const li_lease *lease, char version[24])
 {
     const lii_turns *turns = lane->engine->turns;
     const char *qualifier = lane->qualifier;
     int has_begun = lease->header->function_failures == LII_TURNS || lease->header->starts > 0 ||
                     lease->header->accepted_ms < lane->engine->open_ms;      /* a clean shutdown may have interrupted it */
 
-    if (!has_begun || !turns || !qualifier[0] || qualifier[0] == '$' || lii_qualifier_is_version(lii_slice(qualifier, LI_Z)))
+    if (!qualifier[0] || qualifier[0] == '$' || lii_qualifier_is_version(lii_slice(qualifier, LI_Z)))
         return qualifier;
-    return turns->version(lane->engine, &lease->header->id, version) == LI_OK ? version : qualifier;
+    if (has_begun && turns && turns->version(lane->engine, &lease->header->id, version) == LI_OK)
+        return version;
+    return lii_lane_runnable_qualifier(lane, version);
 }
 
 /* 1: the explorer has put the event back for a moment. */

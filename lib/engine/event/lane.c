@@ -130,40 +130,6 @@ static size_t batch_size(const lii_lane *lane, uint64_t capacity)
     return (size_t)(size < capacity ? size : capacity);
 }
 
-static int awaits_handler(const lii_code *code)
-{
-    return code && code->is_parked && !code->handler.handler;
-}
-
-/* Returns the code of a version that can get the lane's events and has no handler yet, or NULL. The argument is the code of the primary
- * version. A weighted alias may draw either version for any attempt, unless that version's share is zero. */
-static const lii_code *code_without_handler_locked(const lii_lane *lane, const lii_code *code)
-{
-    const lii_alias *alias = NULL;
-    const lii_version *additional = NULL;
-
-    if (lane->qualifier[0] != '\0')
-        alias = lii_alias_find_locked(lane->function, lii_slice(lane->qualifier, LI_Z));
-    if (alias && alias->additional > 0 && alias->weight > 0)
-        additional = lii_version_number_locked(lane->function, alias->additional);
-    if (additional && awaits_handler(additional->locked.code))
-        return additional->locked.code;
-    if (additional && alias->weight >= 1)
-        return NULL;
-    return awaits_handler(code) ? code : NULL;
-}
-
-/* Returns whether the lane's events wait for a handler. Without a store, events that were in the queue at its opening also wait
- * until their function, version or alias is created again. */
-int lii_lane_is_parked_locked(const lii_lane *lane, const lii_code *code)
-{
-    if (!code)
-        return lane->is_recovered && !lane->function->was_removed && !lane->function->is_stored;
-    if (code_without_handler_locked(lane, code))
-        return 1;
-    return lii_is_polled_elsewhere_locked(lane->function, code);
-}
-
 /* During a shutdown, a durable function still runs while a caller waits for the end of an execution. */
 static int may_start_locked(const lii_lane *lane, const lii_code *code)
 {
@@ -312,61 +278,6 @@ static li_status take_soon(lii_lane *lane, uint64_t now_ms, size_t max, li_lease
             lii_pause();
     }
     return status;
-}
-
-/* Returns why the lane's events wait for a handler, or NULL if they do not, or if the program may still be registering its functions. */
-static const char *parked_warning_locked(const lii_lane *lane)
-{
-    const lii_code *code = lii_code_locked(lane->function, lane->qualifier);
-    const lii_code *latest = lane->function->latest.locked.code;
-    int has_function = latest && !awaits_handler(latest);
-    int is_shared = (lane->engine->queue_ops.caps & LI_QUEUE_SHARED) != 0;
-
-    if (lii_is_polled_elsewhere_locked(lane->function, code))
-        return "this process has no handler for the function; its events stay queued until a process registers it for poll mode, "
-               "or asks for them with li_next";
-    if (!lii_lane_is_parked_locked(lane, code))
-        return NULL;
-    if (has_function && !code)
-        return "this version or alias has not been created since the restart; its events stay queued until it is";
-    if (has_function)
-        return "this process has no handler for a version; the events stay queued until it is registered, or their alias points "
-               "only to other versions";
-    if (is_shared && lane->is_recovered)
-        return "this process has no handler for the function; its events stay queued for a process that has one";
-    return NULL;
-}
-
-/* Writes an addition to the warning, or an empty string. It is separate because the journal takes only static texts. */
-static void name_missing_handler_locked(const lii_lane *lane, char *text, size_t size)
-{
-    const lii_code *missing = code_without_handler_locked(lane, lii_code_locked(lane->function, lane->qualifier));
-
-    text[0] = '\0';
-    if (missing && strncmp(missing->binding_text, "c:", 2) == 0)
-        snprintf(text, size, " (version %s needs the handler \"%s\")", missing->version, missing->binding_text + 2);
-}
-
-/* Warns once for each lane. A lane also has turns while it is empty, and those need no warning. */
-static LII_COLD void tell_parked(lii_lane *lane)
-{
-    li_engine *engine = lane->engine;
-    char handler[200];
-    const char *why;
-
-    pthread_mutex_lock(&engine->lock);
-    why = lane->has_warned_parked ? NULL : parked_warning_locked(lane);
-    if (why && lii_call_next_due(engine, lane->number) == UINT64_MAX)
-        why = NULL;
-    if (why) {
-        lane->has_warned_parked = 1;
-        name_missing_handler_locked(lane, handler, sizeof handler);
-    }
-    pthread_mutex_unlock(&engine->lock);
-    if (!why)
-        return;
-    lii_journal(engine, LI_STEP_ENGINE, NULL, lane->name, 0, why);
-    lii_log(engine->logger, LI_LOG_WARN, "%s: %s%s", lane->name, why, handler);
 }
 
 /* Events may have been accepted by an engine with newer settings, for example for an alias that was just created. Before they fail because of
@@ -556,7 +467,7 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold, int *is_
     if (has_invited) /* the lane has its place among the others again */
         let_next_be_chosen(engine, is_chosen);
     if (what == LII_LANE_WAITS) {
-        tell_parked(lane);
+        lii_lane_warn_if_parked(lane);
         return 0;
     }
     if (what == LII_LANE_CLAIMED) {

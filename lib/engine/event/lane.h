@@ -42,9 +42,10 @@ struct lii_lane {                    /* engine.lock */
     uint64_t n_expiring;             /* unsettled.c: its unsettled leases that could not be extended; it takes no events meanwhile */
     int32_t is_blocked;
     int32_t is_stopped;              /* a shutdown, a suspect or unsettled leases have kept it from looking at the queue */
-    int32_t is_recovered;        /* its events were there at open; until its function is known they are parked */
+    int32_t is_recovered;        /* its events were there at open, and wait until their target is created or deleted */
     int32_t is_parked;               /* its last look found no handler, so it waits without a timer */
-    int32_t has_warned_parked;       /* the log has said that its events wait for another process */
+    int32_t has_warned_parked;       /* the log has said that its events wait for a handler */
+    int32_t has_warned_rerouted;     /* the log has said that the alias's primary version gets all its events */
     char qualifier[136];             /* as requested; "" for none */
     char name[216];                  /* NAME or NAME:QUALIFIER */
 };
@@ -96,7 +97,6 @@ void lii_lane_unblock_locked(lii_lane *lane);
 int lii_lane_is_patient(const lii_lane *lane);                /* its events wait for a slot, and are not throttled */
 void lii_lane_await_slot(lii_lane *lane);                     /* for such a lane, when no slot is free */
 int lii_lane_may_start_locked(const lii_lane *lane);          /* no pause and no shutdown keeps its events from starting */
-int lii_lane_is_parked_locked(const lii_lane *lane, const lii_code *code);
 const lii_event_config *lii_event_config_locked(const lii_lane *lane);
 void lii_lanes_wake_locked(li_engine *engine);                /* the phase has changed: lanes that it affects look again */
 void lii_last_takes_set_locked(li_engine *engine, int are_allowed); /* untaken.c: sets n_last_takes of all lanes */
@@ -152,6 +152,14 @@ li_function *lii_jobs_function(li_engine *engine, const char *name);
 
 /* Makes the events of a lane that are in a state (LI_JOB_*) due now, and adds their number to *n. lane is NULL for records. */
 li_status lii_hasten_lane(li_engine *engine, lii_lane *lane, uint32_t number, int32_t state, uint64_t *n, li_error *err);
+
+/* ---- parked.c */
+
+/* Returns whether the lane's events wait for a handler. The code is that of the lane's qualifier, or NULL. */
+int lii_lane_is_parked_locked(const lii_lane *lane, const lii_code *code);
+void lii_lane_warn_if_parked(lii_lane *lane);                 /* logs at most once for each lane */
+/* Returns the lane's alias, or else the number of its primary version if the additional version has no handler. */
+const char *lii_lane_runnable_qualifier(lii_lane *lane, char version[24]);
 
 /* ---- deleted.c: the events of a function, version or alias that was deleted */
 

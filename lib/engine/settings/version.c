@@ -238,6 +238,7 @@ li_status li_version_remove(li_engine *engine, const char *name, size_t name_len
     if (status == LI_OK && found) {
         lii_event_config_entomb_locked(function, digits);
         code = lii_version_end_locked(found, &retired);
+        lii_wake_lanes_locked(function); /* events without a qualifier may have waited for $LATEST.PUBLISHED */
     }
     lii_settings_unlock(engine);
     lii_code_release(engine, code);

@@ -217,18 +217,40 @@ START_TEST(test_inv_226_without_a_store_an_event_fails_when_its_alias_is_deleted
 }
 END_TEST
 
-START_TEST(test_inv_212_an_event_waits_until_both_versions_of_a_weighted_alias_have_a_handler)
+static void weigh_alias(const char *primary, const char *additional, double weight)
 {
-    li_alias_spec weighted = alias_to("2");
+    li_alias_spec spec = alias_to(primary);
 
-    weighted.additional_version = li_z("1");
-    weighted.weight = 0.5;
+    spec.additional_version = li_z(additional);
+    spec.weight = weight;
+    ck_assert_int_eq(li_alias_update(run.engine, "f", LI_Z, &spec, NULL, NULL), LI_OK);
+}
+
+/* Version 1 has no handler afterwards, and one event for the alias waits. */
+static void deploy_second_version(int moment)
+{
     deploy_first_version();
     create_alias("1");
-    restart_without_handler("f:live", _i);
+    restart_without_handler("f:live", moment);
     register_function("c:new");
     publish();
-    ck_assert_int_eq(li_alias_update(run.engine, "f", LI_Z, &weighted, NULL, NULL), LI_OK);
+}
+
+START_TEST(test_inv_212_the_primary_version_runs_the_share_of_an_additional_version_without_a_handler)
+{
+    deploy_second_version(_i);
+    weigh_alias("2", "1", 0.9);
+    for (int i = 0; i < 99; i++)
+        send_to("f:live");
+    ck_assert_uint_eq(counts_after(0).succeeded, 100);
+    ck_assert_int_eq(run.n_warnings, 1);
+}
+END_TEST
+
+START_TEST(test_inv_212_an_event_waits_for_the_handler_of_an_additional_version_that_gets_all_events)
+{
+    deploy_second_version(_i);
+    weigh_alias("2", "1", 1);
     expect_waiting();
     ck_assert_int_eq(run.n_warnings, 1);
     register_function("c:old");
@@ -236,18 +258,31 @@ START_TEST(test_inv_212_an_event_waits_until_both_versions_of_a_weighted_alias_h
 }
 END_TEST
 
-START_TEST(test_inv_212_a_version_with_a_share_of_zero_needs_no_handler)
+START_TEST(test_inv_212_an_event_waits_for_the_handler_of_a_primary_version_until_its_share_is_zero)
 {
-    li_alias_spec weighted = alias_to(_i == 0 ? "2" : "1");
+    deploy_second_version(_i);
+    weigh_alias("1", "2", 0.9);
+    expect_waiting();
+    weigh_alias("1", "2", 1);
+    ck_assert_uint_eq(counts_after(0).succeeded, 1);
+}
+END_TEST
 
-    weighted.additional_version = li_z(_i == 0 ? "1" : "2");
-    weighted.weight = _i;
-    deploy_first_version();
-    create_alias("1");
-    restart_without_handler("f:live", BEFORE_RESTART);
+START_TEST(test_inv_212_an_unqualified_event_waits_for_the_handler_of_latest_published)
+{
+    li_version_spec options = LI_VERSION_SPEC_INIT;
+
+    options.is_latest_published = 1;
+    open_engine();
+    register_function("c:old");
+    ck_assert_int_eq(li_version_publish(run.engine, "f", LI_Z, &options, NULL, NULL), LI_OK);
+    restart_without_handler("f", BEFORE_RESTART);
     register_function("c:new");
-    publish();
-    ck_assert_int_eq(li_alias_update(run.engine, "f", LI_Z, &weighted, NULL, NULL), LI_OK);
+    expect_waiting();
+    if (_i == 0)
+        ck_assert_int_eq(li_version_publish(run.engine, "f", LI_Z, &options, NULL, NULL), LI_OK);
+    else
+        ck_assert_int_eq(li_version_remove(run.engine, "f", LI_Z, "$LATEST.PUBLISHED", LI_Z, NULL), LI_OK);
     ck_assert_uint_eq(counts_after(0).succeeded, 1);
 }
 END_TEST
@@ -293,13 +328,18 @@ Suite *suite_sqlite_parked(void)
     tcase_add_test(tcase, test_inv_212_without_a_store_a_waiting_event_runs_when_its_version_is_published_again);
     tcase_add_test(tcase, test_inv_212_without_a_store_a_waiting_event_runs_when_its_alias_is_created_again);
     tcase_add_test(tcase, test_inv_226_without_a_store_an_event_fails_when_its_alias_is_deleted_after_a_restart);
-    tcase_add_loop_test(tcase, test_inv_212_an_event_waits_until_both_versions_of_a_weighted_alias_have_a_handler, 0,
+    tcase_add_loop_test(tcase,
+                        test_inv_212_the_primary_version_runs_the_share_of_an_additional_version_without_a_handler, 0,
                         N_MOMENTS);
+    tcase_add_loop_test(
+        tcase, test_inv_212_an_event_waits_for_the_handler_of_an_additional_version_that_gets_all_events, 0, N_MOMENTS);
+    tcase_add_loop_test(tcase, test_inv_212_an_event_waits_for_the_handler_of_a_primary_version_until_its_share_is_zero,
+                        0, N_MOMENTS);
+    tcase_add_loop_test(tcase, test_inv_212_an_unqualified_event_waits_for_the_handler_of_latest_published, 0, 2);
     tcase_add_loop_test(tcase,
                         test_an_event_whose_version_lacks_a_handler_gets_one_warning_once_its_function_is_registered, 0,
                         N_MOMENTS);
     tcase_add_loop_test(tcase, test_an_event_whose_handler_is_registered_after_a_restart_gets_no_warning, 0, N_MOMENTS);
-    tcase_add_loop_test(tcase, test_inv_212_a_version_with_a_share_of_zero_needs_no_handler, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }
