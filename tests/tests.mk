@@ -122,9 +122,11 @@ check-cluster: all $(O)/tests/crash/ledger.so ## servers on PostgreSQL for about
 	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling.py 0.5
 	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling.py 0.6
 	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling.py 0.7
+	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling.py 0.8
 	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling_jobs.py 0.5
 	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling_jobs.py 0.6
 	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling_jobs.py 0.7
+	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling_jobs.py 0.8
 	BUILD='$(O)' python3 tests/crash/alone.py $(or $(SECS),60) $(or $(HOSTS),4)
 	cd tests/integration && BUILD='$(abspath $(O))' python3 -m cluster.cluster long
 	cd tests/integration && BUILD='$(abspath $(O))' python3 -m cluster.cluster_history 10000 2

@@ -21,7 +21,8 @@ from harness import ServerProcess, WaitError, reserve_port, wait_until
 from interchangeable import FUNCTIONS, Client, Ledger
 from serve import BUILD, skip
 
-COMMITS = {"0.2": "31459ab", "0.3": "680b9a8", "0.4": "0b745bf", "0.5": "968b6a6", "0.6": "c64a00a", "0.7": "05f2403"}
+COMMITS = {"0.2": "31459ab", "0.3": "680b9a8", "0.4": "0b745bf", "0.5": "968b6a6", "0.6": "c64a00a", "0.7": "05f2403",
+           "0.8": "ff5cdfe"}
 RELEASE = sys.argv[1] if len(sys.argv) > 1 else "0.2"
 
 

@@ -2,7 +2,7 @@
 # make.sh COMMIT RELEASE [BUILT] - freeze a release in tests/compat/RELEASE, once. It needs what `make all-deps` installs. BUILT is a
 # checkout of the commit in which `make` has already run.
 #
-#   sh tests/compat/tools/make.sh 05f2403 0.7
+#   sh tests/compat/tools/make.sh ff5cdfe 0.8
 #
 # Write layout.c, data/jobs.cc and data/stored.py first; ../README.md describes them and the files that this script adds.
 set -eu
@@ -24,13 +24,14 @@ mkdir "$tmp/source" "$to/printed"
 sh tests/compat/tools/source.sh "$2" "$tmp/earlier"
 # Of the packages, only the guides are frozen. packages.sh takes their own tests from the history.
 # Each frozen guide is run, so name only those that show calls which are new in the release.
-guides='consume embedding-cpp testing-c testing-cpp'
+guides='changing-a-program consume embedding-cpp job-queue testing-c testing-cpp'
 # shellcheck disable=SC2046,SC2086  # these are several words
-git archive "$commit" include lib/symbols.txt 'lib/*/symbols.txt' man/examples $(printf 'man/guide/%s.md ' $guides) | tar -x -C "$tmp/source"
+git archive "$commit" README.md include lib/symbols.txt 'lib/*/symbols.txt' man/examples examples/bootstrap $(printf 'man/guide/%s.md ' $guides) | tar -x -C "$tmp/source"
 for example in "$built"/build/examples/*; do
     [ -f "$example" ] && [ "$example" = "${example%.so}" ] || continue
     [ "${example##*/}" != host ] || continue # it serves until it is stopped
     [ "${example##*/}" != consumer ] || continue # it needs a broker
+    [ "${example##*/}" != bootstrap ] || continue # it needs Lambda's Runtime API
     [ "${example##*/}" != lmdb ] || continue # it needs arguments
     ! diff -r "$built/examples/${example##*/}" "$tmp/earlier/examples/${example##*/}" >/dev/null 2>&1 || continue
     git archive "$commit" "examples/${example##*/}" | tar -x -C "$tmp/source"
