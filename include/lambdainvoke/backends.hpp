@@ -70,12 +70,11 @@ li_status receive(void *self, const li_record *sent, li_destination_done done, v
 
 template <class Receiver> void add_destination(li_engine *owner, std::string_view name, Receiver receiver)
 {
-    static const li_destination_ops ops = { sizeof(li_destination_ops),
-                                            1,
-                                            0,
-                                            "c++",
-                                            &receive<Receiver>,
-                                            [](void *self) { delete static_cast<Receiver *>(self); } };
+    static const li_destination_ops ops = {
+        sizeof(li_destination_ops), 1,
+        LI_DESTINATION_CALLBACK,    "c++",
+        &receive<Receiver>,         [](void *self) { delete static_cast<Receiver *>(self); }
+    };
     const li_destination added = { &ops, new Receiver(std::move(receiver)) };
     checked(li_destination_add, owner, name.data(), name.size(), &added);
 }

@@ -73,8 +73,10 @@ typedef struct li_record {
  * The engine logs one warning for each outage, besides those for discarded records, and shows it in li_engine_check_backends (REL-110). */
 typedef void (*li_destination_done)(void *user, li_status status);
 
-/* LI_DESTINATION_REAL_ACCOUNTS (since 0.3): the destination does not get the ARNs of account 000000000000, which therefore stay local. */
-enum { LI_DESTINATION_DURABLE = 1, LI_DESTINATION_REAL_ACCOUNTS = 2 };
+/* LI_DESTINATION_REAL_ACCOUNTS (since 0.3): the destination does not get the ARNs of account 000000000000, which therefore stay local.
+ * LI_DESTINATION_CALLBACK (since 0.9): it uses the application's variables, as li_destination_callback_new and C++ callables do. If the
+ * setting close.callbacks is 0, a closed engine puts its records into the queue instead, without using up an attempt. */
+enum { LI_DESTINATION_DURABLE = 1, LI_DESTINATION_REAL_ACCOUNTS = 2, LI_DESTINATION_CALLBACK = 4 };
 
 /* Any thread, many puts at once unless max_in_flight says less. A destination must not call the engine from put; it
  * may block only as long as its users can bear the worker to be gone. */

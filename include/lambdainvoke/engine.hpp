@@ -64,6 +64,9 @@ class engine
      * gets an error, and a stored job runs again after the next start, without using up an attempt. Events in memory are
      * dropped, so call drain() first.
      *
+     * Without workers, it stores the last results, and calls no callable but the logger, because their variables may be
+     * gone. A record for a callable waits in the storage for the next start. In memory, its loss is logged.
+     *
      * Inside a handler or callback, the destructor returns at once. The engine then ends when the method that runs the
      * handler returns, or else on a new thread. Other calls, such as send() or a C function that was given get(), must
      * have returned before. An li_invocation of the C API must not be used afterwards. */
@@ -210,13 +213,13 @@ class engine
         return n_matched;
     }
 
-    /* Does the same, and later calls done with the service's response, from any thread. */
+    /* Does the same, and later calls done with the service's response, from any thread. See also ~engine. */
     void occur(std::string_view kind, std::string_view json, std::function<void(const service_response &)> done)
     {
         using waiter = std::pair<internal::shared_lifetime, decltype(done)>;
         const auto answered = [](void *user, const li_trigger_answer *answer) {
             const std::unique_ptr<waiter> own(static_cast<waiter *>(user));
-            if (own->first->free_test && own->first->has_ended()) /* the test's variables may be gone */
+            if (own->first->skips_callables())
                 return;
             if (const auto failure = internal::caught([&] { own->second(internal::copy_response(*answer)); }))
                 internal::log_exception(own->first->plain, "the callback of occur()", failure);

@@ -70,11 +70,13 @@ class lifetime : public std::enable_shared_from_this<lifetime>
     std::string (*invoke_test)(li_engine *test, const std::string &name, std::string_view payload) = nullptr;
     void (*free_test)(li_engine *test) = nullptr;
 
-    /* A thread cannot wait for itself. Inside a handler or callback, the end is therefore left to the call that runs it,
-     * or else to a new thread. */
+    /* Without workers, nothing has obliged the application to declare its callables' variables before the engine, so no
+     * callable is called from now on. A thread cannot wait for itself. Inside a handler or callback, the end is therefore
+     * left to the call that runs it, or else to a new thread. */
     void end() noexcept
     {
         const li_status status = li_engine_close(plain, 0, nullptr, nullptr);
+        skips_callables_ = li_config_set(plain, "close.callbacks", 0, nullptr) == LI_OK; /* it fails with workers */
         if (status == LI_E_FORKED)
             has_ended_ = true;
         else if (use *running = use_on_this_thread())
@@ -89,6 +91,12 @@ class lifetime : public std::enable_shared_from_this<lifetime>
     bool has_ended() const noexcept
     {
         return has_ended_;
+    }
+
+    /* For the callbacks that the library must still call, so that they free their memory. */
+    bool skips_callables() const noexcept
+    {
+        return skips_callables_;
     }
 
     /* With workers, the end interrupts only the invocations that have a responder. Nothing protects other holders. */
@@ -151,6 +159,7 @@ class lifetime : public std::enable_shared_from_this<lifetime>
     }
 
     std::atomic<bool> has_ended_{ false };
+    std::atomic<bool> skips_callables_{ false };
     std::atomic<size_t> n_uses_{ 0 };
     std::mutex lock_; /* guards open_ */
     std::unordered_set<const li_invocation *> open_;

@@ -3,7 +3,10 @@
  *
  * An invocation is interrupted by moving its timeout to the present, so a late response is as harmless as after any
  * timeout. From the first interruption on, no failure of stored work counts (is_interrupting), because a handler may
- * fail only through an interrupted call of its own. */
+ * fail only through an interrupted call of its own.
+ *
+ * The variables of an application's callbacks may be gone when the C++ destructor runs, so it sets close.callbacks to 0
+ * for an engine without workers. Each place that could call the application during a close asks lii_skips_callbacks. */
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
 #include "engine/invocation/poll.h"
@@ -135,6 +138,7 @@ static void close_driven(li_engine *engine, uint64_t grace_ms)
     pthread_mutex_lock(&engine->lock);
     while (engine->locked.timers.stepping > 0)
         await_change_locked(engine);
+    lii_sendings_hurry_skipped_locked(engine);
     is_polled = !engine->is_virtual && lii_poll_has_had_caller_locked(engine);
     has_work = has_unfinished_work_locked(engine);
     if (has_work)

@@ -282,6 +282,16 @@ static li_status set(li_engine *engine, const struct row *row, int64_t value, li
     return status;
 }
 
+/* The C++ destructor sets this, perhaps inside a callback, so it takes no lock. The error tells it that the engine has workers. */
+static li_status set_close_callbacks(li_engine *engine, int64_t value, li_error *err)
+{
+    if (atomic_load(&engine->is_threaded))
+        return lii_error(err, LI_E_BUSY, LI_DETAIL_LIMIT_IN_USE, "close.callbacks",
+                         "close.callbacks cannot be set while the engine has workers; stop it first");
+    atomic_store(&engine->config.close_callbacks, value);
+    return LI_OK;
+}
+
 li_status li_config_set(li_engine *engine, const char *name, int64_t value, li_error *err)
 {
     const struct row *row = find(name);
@@ -296,6 +306,8 @@ li_status li_config_set(li_engine *engine, const char *name, int64_t value, li_e
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, name,
                          "%s must be between %lld and %lld, but is %lld", name, (long long)row->lowest, (long long)row->highest,
                          (long long)value);
+    if (strcmp(name, "close.callbacks") == 0)
+        return set_close_callbacks(engine, value, err);
     lii_settings_begin(engine);          /* what was checked against the old value is there when it is written */
     status = set(engine, row, value, err);
     lii_settings_end(engine);

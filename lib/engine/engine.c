@@ -137,8 +137,10 @@ static li_status take_queue(li_engine *engine, li_queue *given, li_error *err)
 static li_status take_retry_policy(li_engine *engine, li_retry_policy *given, li_error *err)
 {
     static const li_retry_aws_options aws = LI_RETRY_AWS_OPTIONS_INIT;
-    li_status status = given->ops ? LI_OK : li_retry_aws_new(&aws, given);
+    li_status status;
 
+    engine->retry_is_given = given->ops != NULL;
+    status = given->ops ? LI_OK : li_retry_aws_new(&aws, given);
     if (status == LI_OK)
         status = lii_ops_read(&engine->retry_ops, sizeof engine->retry_ops, given->ops, "li_retry_policy_ops", err);
     if (status != LI_OK)

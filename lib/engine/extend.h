@@ -57,6 +57,7 @@ int lii_pacer_start(const lii_pacer *pacer); /* counts a start, or returns 0 if 
 
 /* Whether a mapping may start batches; during a shutdown it may not. is_volatile: its records would be lost when the process exits. */
 int lii_engine_starts_work(const li_engine *engine, int is_volatile);
+int lii_engine_skips_callbacks(const li_engine *engine); /* it is closed, and the setting close.callbacks is 0 */
 /* A caller begins (1) or ceases (-1) to wait for a durable execution. While any caller waits, a shutdown lets durable functions run. */
 void lii_engine_await(li_engine *engine, int change);
 
@@ -268,7 +269,13 @@ typedef enum lii_send_result {
 } lii_send_result;
 
 /* Why an attempt has not reached the destination. */
-typedef enum lii_obstacle { LII_OBSTACLE_NONE, LII_OBSTACLE_FAULT, LII_OBSTACLE_MISSING, LII_OBSTACLE_BACKLOG } lii_obstacle;
+typedef enum lii_obstacle {
+    LII_OBSTACLE_NONE,
+    LII_OBSTACLE_FAULT,
+    LII_OBSTACLE_MISSING,
+    LII_OBSTACLE_BACKLOG,
+    LII_OBSTACLE_CLOSED /* it is a callback, and the engine skips those */
+} lii_obstacle;
 
 typedef struct lii_sending lii_sending;
 
@@ -290,6 +297,7 @@ struct lii_sending {
     uint32_t n_attempts;   /* that have failed; the owner may set it */
     li_status status;      /* of the last attempt */
     int is_remote; /* the last attempt went to a destination with LII_DESTINATION_REMOTE */
+    int is_callback;       /* the last destination that was found has LI_DESTINATION_CALLBACK */
     lii_obstacle obstacle; /* of the last attempt */
     uint64_t wait_ms;
     li_engine *engine;

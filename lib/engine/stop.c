@@ -307,6 +307,11 @@ int lii_engine_starts_work(const li_engine *engine, int is_volatile)
     return lii_starts_work(engine, is_volatile);
 }
 
+int lii_engine_skips_callbacks(const li_engine *engine)
+{
+    return lii_skips_callbacks(engine);
+}
+
 void lii_registry_stopped(li_engine *engine, int which, void (*stopped)(void *registry))
 {
     pthread_mutex_lock(&engine->lock);

@@ -22,7 +22,9 @@ static void callback_free(void *self)
     lii_free(&lii_malloc_allocator, self);
 }
 
-static const li_destination_ops callback_ops = { sizeof callback_ops, 1, 0, "callback", callback_put, callback_free };
+static const li_destination_ops callback_ops = {
+    sizeof callback_ops, 1, LI_DESTINATION_CALLBACK, "callback", callback_put, callback_free
+};
 
 li_status li_destination_callback_new(li_record_callback call, void *user, li_destination *destination)
 {

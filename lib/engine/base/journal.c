@@ -70,6 +70,12 @@ static li_journal_line *place_locked(li_engine *engine)
     return &engine->journal.ring[engine->journal.at];
 }
 
+/* An engine that skips callbacks still reports the events that li_engine_free drops, as that function promises. */
+static int may_tell(const li_engine *engine, int32_t step)
+{
+    return !lii_skips_callbacks(engine) || (engine->is_freeing && step == LI_STEP_DROPPED);
+}
+
 void lii_journal_add_locked(li_engine *engine, int32_t step, const li_id *id, const char *function, uint32_t attempt,
                             const char *why, uint64_t time_ns)
 {
@@ -89,7 +95,7 @@ void lii_journal_add_locked(li_engine *engine, int32_t step, const li_id *id, co
     line->attempt = attempt;
     if (step == LI_STEP_ACCEPTED && id)
         lii_history_step(engine, step, id, function, why, NULL);
-    if (engine->journal.callback) {
+    if (engine->journal.callback && may_tell(engine, step)) {
         uint64_t outer = lii_entered.telling;
         lii_frame frame;
 

@@ -111,7 +111,9 @@
     X(poll_registered, "poll.registered_only", 0, 0, 1,                                                                                   \
       "1: once this process has registered a function in poll mode, the events of other such functions wait until it registers them or asks for them by name") \
     X(poll_hold, "poll.hold_timed_out", 0, 0, 1,                                                                                          \
-      "1: in poll mode, an event that has timed out counts toward the concurrency limits until its caller responds")
+      "1: in poll mode, an event that has timed out counts toward the concurrency limits until its caller responds")     \
+    X(close_callbacks, "close.callbacks", 1, 0, 1,                                                                                        \
+      "0: after li_engine_close, the engine starts no handler, and calls no callback destination, dead-letter callback or retry policy of yours; a journal listener gets only the events that li_engine_free drops; with workers, setting it fails with LI_E_BUSY")
 
 typedef struct lii_config {
 #define LII_CONFIG_FIELD(field, name, standard, lowest, highest, help) atomic_llong field;

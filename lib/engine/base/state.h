@@ -128,6 +128,7 @@ struct li_engine {
     int32_t is_freeing;          /* engine.c */
     atomic_int is_closed;        /* li_engine_close was called */
     atomic_int is_interrupting;  /* close.c has begun to interrupt invocations */
+    atomic_int n_blocked_callers; /* threads that wait in li_invoke for a durable execution */
     lii_timer flush;             /* event/queue_host.c: of a driven engine, when the queue has something to make durable */
     lii_local_host letters;      /* event/targets.c: what local queues are told */
     lii_timer again;             /* event/postponed.c, invocation/invocation.c: while something is postponed */
@@ -135,6 +136,7 @@ struct li_engine {
     const lii_stored *stored;
     li_retry_policy_ops retry_ops;
     void *retry;
+    int32_t retry_is_given;      /* 0: it is Lambda's policy */
     li_metrics_sink_ops metrics_ops;
     void *metrics;
     uint64_t seed;
@@ -457,6 +459,12 @@ static inline int lii_starts_work(const li_engine *engine, int is_volatile)
     int phase = lii_phase(engine);
 
     return phase == LII_PHASE_RUNNING || (phase == LII_PHASE_DRAINING && is_volatile);
+}
+
+/* Whether the engine is closed, and the variables of the application's callbacks may be gone (close.c). */
+static inline int lii_skips_callbacks(const li_engine *engine)
+{
+    return !LII_CONFIG(engine, close_callbacks) && atomic_load(&engine->is_closed);
 }
 
 /* Whether a shutdown refuses an invocation of this type (LI_EVENT, ...) from the calling thread. */

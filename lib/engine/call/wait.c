@@ -341,11 +341,14 @@ static LII_COLD li_status wait_for_execution(li_function *function, const char *
     if (caller && !atomic_load_explicit(&engine->is_threaded, memory_order_relaxed))
         return lii_error(err, LI_E_WOULD_BLOCK, LI_DETAIL_NONE, NULL,
                          "a handler cannot wait for a durable function in an engine without worker threads; use li_invoke_begin");
+    atomic_fetch_add(&engine->n_blocked_callers, 1);
     status = engine->turns->call(engine, function->name, qualifier, payload, o, execution_ended, &w, err);
-    if (status != LI_OK)
-        return status;
-    lii_worker_step_aside(engine);
-    return wait_for(engine, &w, err);
+    if (status == LI_OK) {
+        lii_worker_step_aside(engine);
+        status = wait_for(engine, &w, err);
+    }
+    atomic_fetch_sub(&engine->n_blocked_callers, 1);
+    return status;
 }
 
 /* After the name: size, JSON, depth, concurrency, run. code is what the function runs now. */

@@ -243,7 +243,7 @@ static void attempting(lii_sending *sending)
     const char *what = d->stage == STAGE_DEAD_LETTER ? "dead-letter" : "destination";
 
     extend_again(d);
-    if (sending->obstacle == LII_OBSTACLE_FAULT)
+    if (sending->obstacle == LII_OBSTACLE_FAULT || sending->obstacle == LII_OBSTACLE_CLOSED)
         return;
     lii_journal(d->engine, LI_STEP_DELIVERING, &e->header.id, e->lane->name, e->header.starts, what);
     lii_history_step(d->engine, LI_STEP_DELIVERING, &e->header.id, e->lane->name, what, target_of(d));

@@ -19,6 +19,7 @@ struct lii_target_entry {
     char target[];
 };
 
+int lii_destination_is_skipped(const lii_target_entry *entry); /* it is a callback, and the closed engine skips those */
 int lii_destination_exists(li_engine *engine, const char *target, size_t len);
 li_status lii_local_queues_keep(li_engine *engine, const li_store_ops *store, void *self); /* before there are any */
 void lii_resources_free(li_engine *engine);
@@ -30,6 +31,8 @@ void lii_record_discarded(li_engine *engine, const li_record *record, const char
                           const char *why);
 /* The name of the record's function, which lives as long as the engine; "" if there is no such function. */
 const char *lii_record_function(li_engine *engine, const li_record *record);
+/* Makes the retries due that wait in memory for a skipped callback, so that li_engine_close need not wait for them. */
+void lii_sendings_hurry_skipped_locked(li_engine *engine);
 void lii_sendings_abandon(li_engine *engine); /* while it is being freed, before its registries */
 
 /* ---- undelivered.c: records that wait in the queue */

@@ -130,6 +130,14 @@ static size_t batch_size(const lii_lane *lane, uint64_t capacity)
     return (size_t)(size < capacity ? size : capacity);
 }
 
+/* An engine that skips callbacks goes on only for a blocked thread, which could not return otherwise. */
+static int has_durable_caller_locked(const li_engine *engine)
+{
+    if (lii_skips_callbacks(engine) && atomic_load(&engine->n_blocked_callers) == 0)
+        return 0;
+    return engine->locked.n_awaited > 0;
+}
+
 /* During a shutdown, a durable function still runs while a caller waits for the end of an execution. */
 static int may_start_locked(const lii_lane *lane, const lii_code *code)
 {
@@ -138,7 +146,7 @@ static int may_start_locked(const lii_lane *lane, const lii_code *code)
     if (lane->n_last_takes > 0 && lii_phase(engine) == LII_PHASE_STOPPING)
         return 1;
     return lii_starts_work(engine, !(engine->queue_ops.caps & LI_QUEUE_DURABLE)) ||
-           (engine->locked.n_awaited > 0 && code && (code->flags & LI_FUNCTION_DURABLE));
+           (has_durable_caller_locked(engine) && code && (code->flags & LI_FUNCTION_DURABLE));
 }
 
 LII_COLD int lii_lane_may_start_locked(const lii_lane *lane)

@@ -139,7 +139,8 @@ void lii_retry_rules_of(lii_lane *lane, lii_retry_rules *rules)
         rules->limits.size = offsetof(li_retry_limits, backoff_ms);
 }
 
-/* If the policy fails, the default one decides, so that the event keeps its retries. */
+/* If the policy fails, the default one decides, so that the event keeps its retries. If a closed engine must not call the
+ * policy, the event is retried, because only the policy could give it up. */
 static int32_t ask_policy(li_engine *engine, const lii_retry_rules *rules, int32_t fault, uint32_t failures,
                           uint64_t age_ms, uint64_t *wait_ms)
 {
@@ -148,6 +149,8 @@ static int32_t ask_policy(li_engine *engine, const lii_retry_rules *rules, int32
     li_status status;
 
     *wait_ms = 0;
+    if (engine->retry_is_given && lii_skips_callbacks(engine))
+        return LI_VERDICT_RETRY;
     status = engine->retry_ops.next(engine->retry, &rules->limits, fault, failures, age_ms, random, &verdict, wait_ms);
     if (lii_outage_note(&engine->outages.retry, LII_METHOD_NEXT, status) != LI_OK)
         status = li_retry_next(&rules->limits, fault, failures, age_ms, &verdict, wait_ms);

@@ -4,6 +4,8 @@
  *
  * A call makes one attempt. With delivery.queued, it then hands a refused record to the engine's queue. The owner
  * starts any further attempt, because each has something else to keep meanwhile: a lease, a queue entry or a shard. */
+#include <stdio.h>
+
 #include "base/backoff.h"
 #include "base/invariant.h"
 #include "base/log.h"
@@ -221,6 +223,13 @@ static lii_obstacle enter_destination(lii_sending *s)
 
     if (!entry)
         return LII_OBSTACLE_MISSING;
+    s->is_callback = (entry->ops.caps & LI_DESTINATION_CALLBACK) != 0;
+    if (lii_destination_is_skipped(entry)) {
+        lii_destination_release(s->engine, entry);
+        s->status = LI_E_CLOSED;
+        snprintf(s->error, sizeof s->error, "the engine was closed before it called the destination");
+        return LII_OBSTACLE_CLOSED;
+    }
     if (is_over_limit(s) || !enter_backlog(s->engine, entry)) {
         lii_destination_release(s->engine, entry);
         s->status = LI_E_FULL;
@@ -322,6 +331,24 @@ static void add_to_queue(lii_sending *s)
         end_queueing(s);
 }
 
+/* The record goes to the engine's queue even without delivery.queued, and uses up no attempt. A queue in memory logs its
+ * loss when the engine is freed. A mapping does not use such a queue, because its source may outlive the process. */
+static void leave_for_next_start(lii_sending *s)
+{
+    const li_record *record = &s->record;
+
+    s->wait_ms = WAIT_MAX_MS; /* this engine need not try again */
+    if (s->owner->is_queue) {
+        s->owner->done(s, LII_SEND_RETRY);
+    } else if (s->owner->is_mapping && !lii_engine_is_durable(s->engine)) {
+        lii_log(s->engine->logger, LI_LOG_WARN, "%.*s: the failure record for %.*s was not sent, and its batch stays in the source: %s",
+                LII_TEXT(record->function_name), LII_TEXT(record->target), lii_sending_why(s));
+        s->owner->done(s, LII_SEND_UNQUEUED);
+    } else {
+        add_to_queue(s);
+    }
+}
+
 static void attempt_failed(lii_sending *s)
 {
     int is_for_queue = is_retried_from_queue(s);
@@ -333,6 +360,10 @@ static void attempt_failed(lii_sending *s)
     }
     if (s->owner->is_endless) {
         s->owner->done(s, LII_SEND_RETRY);
+        return;
+    }
+    if (s->obstacle == LII_OBSTACLE_CLOSED) {
+        leave_for_next_start(s);
         return;
     }
     if (s->owner->is_patient && s->obstacle == LII_OBSTACLE_BACKLOG && !is_for_queue) {
@@ -351,10 +382,13 @@ static void attempt_failed(lii_sending *s)
         s->owner->done(s, LII_SEND_RETRY);
 }
 
+/* A topic or a bus refuses a record if it has had to skip a callback among its targets. */
 static void end_put(lii_sending *s)
 {
     s->status = s->response;
     leave_destination(s);
+    if (s->status == LI_E_CLOSED && lii_skips_callbacks(s->engine))
+        s->obstacle = LII_OBSTACLE_CLOSED;
     if (s->status == LI_OK)
         s->owner->done(s, LII_SEND_TAKEN);
     else
@@ -491,6 +525,15 @@ int lii_sendings_are_too_many(li_engine *engine)
     is_over = (int64_t)engine->locked.sendings.n > LII_CONFIG(engine, deliveries);
     pthread_mutex_unlock(&engine->lock);
     return is_over;
+}
+
+void lii_sendings_hurry_skipped_locked(li_engine *engine)
+{
+    if (!lii_skips_callbacks(engine))
+        return;
+    for (lii_sending *s = engine->locked.sendings.first; s; s = s->next)
+        if (s->state == SENDING_WAITING && s->is_callback && s->timer.node.place != 0)
+            lii_timer_set_locked(engine, &s->timer, lii_now_ns(engine));
 }
 
 void lii_sendings_abandon(li_engine *engine)

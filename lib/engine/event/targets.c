@@ -42,9 +42,16 @@ void lii_destination_release(li_engine *engine, lii_target_entry *entry)
         entry_free(engine, entry);
 }
 
+int lii_destination_is_skipped(const lii_target_entry *entry)
+{
+    return (entry->ops.caps & LI_DESTINATION_CALLBACK) && lii_skips_callbacks(entry->outage.engine);
+}
+
 li_status lii_destination_put(lii_target_entry *entry, const li_record *record, li_destination_done done, void *user)
 {
     lii_outage_begin_call(&entry->outage, LII_ASYNC_PUT);
+    if (lii_destination_is_skipped(entry))
+        return LI_E_CLOSED;
     return entry->ops.put(entry->self, record, done, user, NULL);
 }
 

@@ -344,7 +344,7 @@ static void added(void *user, li_status status)
     lii_free(&a.lane->engine->allocator, user);
     lii_outage_end_call(&a.lane->engine->outages.queue, LII_ASYNC_PUT);
     lii_queue_note_put(a.lane->engine, status);
-    if (status == LI_OK)
+    if (status == LI_OK && a.sending->obstacle != LII_OBSTACLE_CLOSED)
         warn_of_outage(a.lane, a.sending);
     if (status == LI_OK || status == LI_E_UNKNOWN)
         arm(a.lane, a.due_ms);
@@ -364,7 +364,9 @@ static li_status put(li_engine *engine, addition *a)
     status = tail.status;
     lii_engine_new_id(engine, &event.header.id);
     event.header.accepted_ms = lii_engine_steady_ms(engine);
-    event.header.due_ms = event.header.accepted_ms + a->sending->wait_ms;
+    event.header.due_ms = event.header.accepted_ms;
+    if (a->sending->obstacle != LII_OBSTACLE_CLOSED) /* otherwise the next start sends it at once */
+        event.header.due_ms += a->sending->wait_ms;
     event.header.lane = a->lane->number;
     event.header.system_failures = (uint16_t)a->sending->n_attempts;
     event.header.payload_len = (uint32_t)record->body.len;
@@ -467,7 +469,7 @@ static void settle(const attempt *a, lii_send_result result)
     const lii_sending *s = &a->sending;
     li_engine *engine = s->engine;
 
-    if (s->obstacle == LII_OBSTACLE_BACKLOG) {
+    if (s->obstacle == LII_OBSTACLE_BACKLOG || s->obstacle == LII_OBSTACLE_CLOSED) {
         postpone(a->lane, &a->lease, BUSY_WAIT_MS);
     } else if (s->obstacle == LII_OBSTACLE_MISSING && is_left_to_others(a)) {
         leave_to_others(a);

@@ -174,12 +174,18 @@ static uint64_t carry_out(lii_poller *p, uint64_t now_ms)
     return due_ms;
 }
 
-/* A consumer that stops still fills the gaps that it cannot store. In poll mode, a shutdown has sent the callers away that it needs for this. */
+/* A consumer that stops still fills the gaps that it cannot store. That needs its handler, or in poll mode the callers, which a
+ * shutdown has sent away. */
+static int may_fill_gaps(lii_poller *p)
+{
+    return lii_poller_can_invoke(p) && !(p->pulled && p->is_stopping) && !lii_engine_skips_callbacks(p->engine);
+}
+
 static uint64_t run_tasks(lii_poller *p, int can_run, uint64_t now_ms)
 {
     uint64_t due_ms, own_ms;
 
-    p->plan.may_finish = can_run || (lii_poller_can_invoke(p) && !(p->pulled && p->is_stopping));
+    p->plan.may_finish = can_run || may_fill_gaps(p);
     follow_pause(p->consumer, now_ms);
     ask_about_gaps(p->consumer);
     lii_consumer_begin_turn(p->consumer, now_ms);

@@ -192,6 +192,8 @@ static int has_task_locked(const lii_consumer *c)
 {
     const li_mapping *m = c->poller->mapping;
 
+    if (lii_engine_skips_callbacks(m->engine))
+        return 0;
     return c->locked.first && (c->locked.is_finishing || lii_engine_starts_work(m->engine, m->is_volatile));
 }
 

@@ -166,7 +166,8 @@ static void end_with_responder(driver by, invocation how, holder who, bool has_t
     else if (how == CALL && !has_timed_out)
         REQUIRE(call.get().find("Engine.Closed") != string::npos);
     if (how == REQUEST)
-        REQUIRE(n_results == 1);
+        REQUIRE(n_results == 1 ||
+                (by == LOOP && n_results == 0)); /* without workers, the destructor calls no callable */
     if (how == BATCH)
         REQUIRE(open_file().add_queue("q").messages().size() == (has_responded ? 0 : 1));
     else if (how == EVENT && has_timed_out)
