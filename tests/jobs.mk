@@ -47,8 +47,9 @@ GROUP_quick := $(filter-out $(GROUP_servers) $(GROUP_packages) $(GROUP_outside) 
 EXHAUSTIVE_JOBS := program/% suite/sqlite_wiring suite/timeout_orders
 PROJECT_JOBS := $(filter house/% compat/% suite/contract_model $(if $(SAN),,$(EXHAUSTIVE_JOBS)),$(GROUP_quick))
 GROUP_all := $(GROUP_packages) $(GUIDE_JOBS) $(GROUP_servers) $(GROUP_integration) $(GROUP_quick)
-# The quick suites and programs again, under AddressSanitizer and UBSan. As jobs of this make, they can share a pool with the others.
-SANITIZED_JOBS := $(addprefix sanitized/,$(filter suite/% program/%,$(GROUP_quick)))
+# The quick suites, the programs and the suites of PostgreSQL and Kafka again, under AddressSanitizer and UBSan. As jobs of this make, they can
+# share a pool with the others.
+SANITIZED_JOBS := $(addprefix sanitized/,$(filter suite/% program/%,$(GROUP_quick)) $(filter suite/postgres% suite/kafka%,$(GROUP_servers)))
 # The core's suites that use threads, under ThreadSanitizer. The suite schema needs librdkafka, in whose threads that sanitizer crashes.
 CORE_SUITE_SRC := $(filter-out $(patsubst %,tests/suites/%/%,api connector server storage template) %/test_schema.c,$(TEST_SRC))
 THREADED_SRC := $(shell grep -lE 'pthread_|li_engine_start|li_process|threaded_cases' $(CORE_SUITE_SRC) </dev/null)
@@ -77,20 +78,20 @@ $(addprefix job/,$(LEFT_OUT_JOBS)): job/left-out/%:
 
 # Each test is a fork, and LeakSanitizer reads all static data when it ends. Two things keep that data small: the suites of each folder are a
 # program of their own, and UBSan traps instead of describing the error. The trap has a stack trace, and `make check-ubsan` has the description.
-QUICK_SUITE_SRC := $(call suites,$(notdir $(filter suite/%,$(GROUP_quick))))
+SANITIZED_SUITE_SRC := $(call suites,$(notdir $(filter sanitized/suite/%,$(SANITIZED_JOBS))))
 folder_program = $(O)/tests/check-$(notdir $(patsubst %/,%,$(dir $(1))))
-FOLDER_PROGS := $(sort $(foreach source,$(QUICK_SUITE_SRC),$(call folder_program,$(source))))
-$(foreach source,$(QUICK_SUITE_SRC),$(eval $(call folder_program,$(source)): $(call objects,$(source))))
+FOLDER_PROGS := $(sort $(foreach source,$(SANITIZED_SUITE_SRC),$(call folder_program,$(source))))
+$(foreach source,$(SANITIZED_SUITE_SRC),$(eval $(call folder_program,$(source)): $(call objects,$(source))))
 $(O)/tests/support.a: $(call objects,$(TEST_HELP_SRC)) $(O)/sources | $(O)/tests/suites.h
 $(FOLDER_PROGS): $(call objects,tests/main.c $(WRAPPER_SRC)) $(O)/tests/support.a $(PARTS_A) $(CORE_A) | $(WORLDS) $(SINK) $(HOST)
 	$(call say,LD,$@)
 	$(Q)$(LINK) $(WRAPPED) -Wl,--as-needed -o $@ $(filter %.o,$^) $(O)/tests/support.a $(ALL_A) $(call pkg,libs,check)
 
-.PHONY: sanitized-programs quick-programs
-quick-programs: $(FOLDER_PROGS) $(OTHER_TESTS) $(FUZZ_TESTS)
+.PHONY: sanitized-programs programs-to-sanitize
+programs-to-sanitize: $(FOLDER_PROGS) $(OTHER_TESTS) $(FUZZ_TESTS)
 # Optimizing the instrumented code would take longer than it saves in these tests.
 sanitized-programs:
-	+@$(MAKE) --no-print-directory SAN=address,undefined CFLAGS='-O0 -g1 -fsanitize-undefined-trap-on-error' quick-programs
+	+@$(MAKE) --no-print-directory SAN=address,undefined CFLAGS='-O0 -g1 -fsanitize-undefined-trap-on-error' programs-to-sanitize
 job/sanitized/%: private SAN := address,undefined
 job/sanitized/%: private O := $(BUILD)/san-address-undefined
 $(addprefix job/,$(filter sanitized/suite/%,$(SANITIZED_JOBS))): job/sanitized/suite/%: sanitized-programs
