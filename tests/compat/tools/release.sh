@@ -4,6 +4,7 @@
 # The programs of the release are built twice. "rebuilt" ones have today's headers and are linked with today's libraries. "linked"
 # ones stand for the binaries that people have: they have the release's headers, and are linked with empty libraries that have the
 # release's sonames and symbol versions. Both run with today's libraries, and stay in $BUILD until a header or this script changes.
+# A script that compiles files which are not frozen names them in `own_sources`.
 cd "$(dirname "$0")/../.." || exit 1
 frozen=$(pwd)/tests/compat/$release
 cache=$BUILD/tests/compat/$(basename "$0" .sh)
@@ -31,7 +32,7 @@ renew() # folder, files...: empties the folder if the files or the compilers are
 {
     folder=$1
     shift
-    sum=$({ echo "${CC:-} ${CXX:-} ${LEFT_OUT:-}"; cat "$0" tests/compat/tools/release.sh "$@"; } | cksum)
+    sum=$({ echo "${CC:-} ${CXX:-} ${LEFT_OUT:-}"; cat "$0" tests/compat/tools/release.sh ${own_sources:-} "$@"; } | cksum)
     [ "$(cat "$folder/sum" 2>/dev/null)" = "$sum" ] || { rm -rf "$folder" && mkdir -p "$folder" && echo "$sum" >"$folder/sum"; }
 }
 renew "$cache/rebuilt" include/lambdainvoke/*.h* include/lambdainvoke/*/*.h $(find lib -name symbols.txt)

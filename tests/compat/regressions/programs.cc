@@ -1,0 +1,154 @@
+// programs COMMAND WHERE [ARGUMENT...] - programs of 0.7 and 0.8 whose results a release has once changed. check.py runs
+// them, and has the right results.
+//
+// This file is also compiled with the headers of 0.7, so newer calls need a check of LI_VERSION_NUMBER.
+#include <lambdainvoke/lambdainvoke.hpp>
+
+#include <cstdio>
+#include <map>
+#include <thread>
+
+using namespace std::chrono_literals;
+namespace li = lambdainvoke;
+
+namespace
+{
+
+using arguments = std::vector<std::string>;
+
+const li_part *part_of(const std::string &where)
+{
+    return where.find("://") == where.npos ? li_part_sqlite() : li_part_postgres();
+}
+
+// A job queue on a virtual clock, so that schedules and retries need no waiting.
+class virtual_jobs
+{
+    std::unique_ptr<li_clock, decltype(&li_clock_free)> clock_;
+
+    static li_clock *new_clock(std::chrono::milliseconds later)
+    {
+        li_clock_virtual_options options = LI_CLOCK_VIRTUAL_OPTIONS_INIT;
+        li_clock *clock = nullptr;
+
+        options.wall_ms += static_cast<uint64_t>(later.count());
+        li::check(li_clock_virtual_new(nullptr, &options, &clock));
+        return clock;
+    }
+
+    li::engine open(const std::string &where) const
+    {
+        li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+
+        options.clock = clock_.get();
+        return li::open_jobs(part_of(where), where, {}, options);
+    }
+
+  public:
+    li::engine jobs;
+
+    explicit virtual_jobs(const std::string &where, std::chrono::milliseconds later = {})
+        : clock_(new_clock(later), &li_clock_free), jobs(open(where))
+    {
+    }
+};
+
+// ---- the destructor of an engine without workers
+
+bool are_variables_gone;
+
+// Stands for the variables that a program declares after its engine, and that its destination uses.
+struct variables {
+    variables() = default;
+    variables(const variables &) = delete;
+    variables &operator=(const variables &) = delete;
+    ~variables()
+    {
+        are_variables_gone = true;
+    }
+};
+
+void register_resize(li::engine &jobs, int &n_receipts)
+{
+    li::check(li_jobs_register_poll(jobs.get(), "resize", 0, nullptr));
+    jobs.function("resize").on_success([&n_receipts](std::string_view) {
+        std::puts(are_variables_gone ? "a receipt after the variables are gone" : "a receipt");
+        n_receipts++;
+    });
+}
+
+void loop(const std::string &where, const arguments &)
+{
+    int n_receipts = 0;
+    auto jobs = li::open_jobs(part_of(where), where);
+    const variables after_the_engine;
+
+    register_resize(jobs, n_receipts);
+    for (int i = 0; i < 3; i++)
+        jobs.send("resize");
+    for (int i = 0; i < 3; i++) {
+        li_invocation *job = nullptr;
+
+        li::check(li_next(jobs.get(), "resize", LI_Z, 60000, &job));
+        li::check(li_invocation_respond(job, "null", LI_Z));
+    }
+}
+
+// It responds to no job, so each receipt is that of a result which the loop has stored.
+void receipts(const std::string &where, const arguments &missing)
+{
+    int n_receipts = 0;
+    auto jobs = li::open_jobs(part_of(where), where);
+
+    register_resize(jobs, n_receipts);
+    for (jobs.run(); n_receipts < std::stoi(missing.at(0)); jobs.run())
+        std::this_thread::sleep_for(5ms);
+}
+
+// ---- a burst of 300 events for a queue of 100
+
+void burst(const std::string &where, const arguments &call)
+{
+    int n_accepted = 0;
+    int n_handled = 0;
+    virtual_jobs queue(where);
+    li::engine &jobs = queue.jobs;
+    const auto orders = jobs.add_topic("orders");
+
+    jobs.set("limits.queued_events", 100);
+    jobs.function("ship", [&](std::string_view) { n_handled++; }).on_topic(orders).on_upload("inbox");
+    try {
+        for (; n_accepted < 300; n_accepted++) {
+            if (call.at(0) == "publish")
+                orders.publish("a book");
+            else if (call.at(0) == "upload")
+                jobs.upload("inbox", "book.pdf");
+            else if (call.at(0) == "occur-s3")
+                jobs.occur("s3", R"({"bucket":"inbox","key":"book.pdf"})");
+            else
+                jobs.occur("sns", R"({"topic":")" + std::string(orders.arn()) + R"(","message":"a book"})");
+        }
+    } catch (const li::error &error) {
+        std::printf("throws %s\n", li_status_name(error.status()));
+    }
+    jobs.advance(1h);
+    std::printf("%d accepted, %d handled\n", n_accepted, n_handled);
+}
+
+} // namespace
+
+int main(int argc, char **argv)
+try {
+    std::map<std::string, void (*)(const std::string &where, const arguments &rest)> commands;
+
+    commands["loop"] = loop;
+    commands["receipts"] = receipts;
+    commands["burst"] = burst;
+    if (argc < 3 || commands.count(argv[1]) == 0)
+        return 2;
+    commands[argv[1]](argv[2], arguments(argv + 3, argv + argc));
+    return 0;
+} catch (const std::exception &error) {
+    std::fprintf(stderr, "%s\n", error.what());
+    return 1;
+}
