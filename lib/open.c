@@ -1,10 +1,11 @@
 /* open.c - li_engine_new: an engine, and the registries above it that keep what they have in its store. */
 #include "mapping/mapping.h"
-#include "trigger/trigger.h"
+#include "trigger/mark.h"
 
 static const lii_stored stored[] = {
     { "policy", NULL, lii_policy_follow, NULL },
     { "trigger", lii_triggers_live, NULL, lii_triggers_follow },
+    { LII_MARK_TABLE, NULL, NULL, lii_marks_follow },
     { "mapping", lii_mappings_live, lii_mapping_follow, NULL },
     { NULL, NULL, NULL, NULL },
 };

@@ -3,7 +3,10 @@
  * A put finds its stored trigger by ID, and li_function_on by content. Neither writes anything if that is unchanged.
  * Each row has its origin, and the registry remembers which IDs this run has declared. A short call's trigger that this
  * run has not declared is stale. It stays until a prune, or until it is in the way of a declaration, because the program may declare
- * it in its next line, and other processes may use it. */
+ * it in its next line, and other processes may use it.
+ *
+ * A call of li_function_on marks the other versions of that call as superseded (mark.h), and no others, because the
+ * program may be killed before its next line. */
 #include "trigger/declare.h"
 
 #include <stdio.h>
@@ -13,8 +16,7 @@
 #include "trigger/firing.h"
 #include "trigger/swap.h"
 
-/* The versions of a program's Nth call have the numbers N, N + VERSION_STEP, and so on. */
-enum { VERSION_STEP = 1000000, VERSIONS_MOST = 16, TRIGGER_ID_SIZE = sizeof((li_trigger *)NULL)->id };
+enum { VERSIONS_MOST = 16, TRIGGER_ID_SIZE = sizeof((li_trigger *)NULL)->id };
 
 typedef struct trigger_alias {
     char of_call[TRIGGER_ID_SIZE];
@@ -75,6 +77,9 @@ li_status lii_trigger_join_locked(lii_triggers *r, li_trigger *t)
         return LI_OK;
     t->number = strtoull(t->id + len + 1, NULL, 10);
     t->group = get_group_locked(r, t->id, len);
+    t->call.group = (uintptr_t)t->group;
+    if (t->call.position == 0) /* it has no mark */
+        t->call.position = t->number % LII_VERSION_STEP;
     return t->group ? LI_OK : LI_E_NOMEM;
 }
 
@@ -95,6 +100,17 @@ void lii_trigger_count_locked(lii_triggers *r, const li_trigger *t)
         group->is_of_0_7 = 1;
     while (lii_trigger_find(r, numbered_id(group, group->unbroken + 1, id)))
         group->unbroken++;
+}
+
+li_trigger *lii_trigger_of_call_locked(lii_triggers *r, const li_trigger *t)
+{
+    char text[TRIGGER_ID_SIZE];
+    li_slice id = numbered_id(t->group, t->call.position, text);
+    const trigger_alias *alias = lii_table_get(&r->locked.aliases, id.ptr, id.len);
+
+    if (t->call.position > t->group->n_calls)
+        return NULL;
+    return lii_trigger_find(r, alias ? lii_slice(alias->stored, LI_Z) : id);
 }
 
 /* Release 0.7 has promised that FUNCTION-KIND-N is the trigger of the Nth call. */
@@ -137,9 +153,10 @@ int lii_trigger_accepts_locked(li_trigger *t)
         return t->is_enabled;
     if (!t->has_ignored)
         lii_log(lii_engine_logger(t->engine), LI_LOG_WARN,
-                "%s: the stored trigger %s does not fire in this process, which has not declared it; "
-                "li_engine_prune removes it",
-                lii_trigger_label(t), t->id);
+                "%s: the stored trigger %s does not fire in this process, which has not declared it; %s",
+                lii_trigger_label(t), t->id,
+                t->is_superseded ? "an edit has superseded it, and a prune by the edited program removes it"
+                                 : "li_engine_prune removes it");
     t->has_ignored = 1;
     return 0;
 }
@@ -201,18 +218,25 @@ static li_trigger *find_unchanged(const trigger_declaration *d)
     return t->is_restored || lii_trigger_is_as(t, d->kind, &d->spec) ? t : NULL;
 }
 
-static li_status adopt_trigger(const trigger_declaration *d, li_error *err)
-{
-    lii_triggers *r = d->registry;
-    li_status status = LI_OK;
+/* ---- marks */
 
-    pthread_mutex_lock(&r->locked.lock);
-    if (d->trigger->is_parked)
-        status = lii_firing_reserve_locked(r, d->trigger);
-    pthread_mutex_unlock(&r->locked.lock);
-    if (status != LI_OK)
-        return lii_no_memory(err, "a trigger");
-    return d->trigger->origin == d->origin ? LI_OK : lii_trigger_store_origin(d->trigger, d->origin, err);
+/* Marks the trigger as the current version of this call, and the others as superseded. An unchanged call adds no mark.
+ * A new trigger always gets one, because its ID may have that of an earlier trigger. */
+static void mark_call_locked(const trigger_declaration *d, lii_swap *swap)
+{
+    const lii_trigger_call call = { (uintptr_t)d->group, d->group->n_calls + 1 };
+    const li_trigger *other = lii_table_get(&d->registry->locked.by_call, (const char *)&call, sizeof call);
+    const li_trigger *t = d->trigger;
+
+    if (!t->is_listed || t->is_superseded || t->call.position != call.position)
+        lii_marks_add(&swap->marks, t, call.position, 0);
+    for (; other; other = other->versions.next) {
+        int is_in_use = other == t || other->is_declared;
+        int is_over = other->is_superseded || other->is_leaving;
+
+        if (lii_trigger_is_numbered(other) && !is_in_use && !is_over)
+            lii_marks_add(&swap->marks, other, call.position, 1);
+    }
 }
 
 /* ---- conflicts */
@@ -274,7 +298,7 @@ static uint64_t first_number(const trigger_declaration *d)
     uint64_t call = d->group->n_calls + 1;
     int is_exposed = call > 1 && d->group->is_of_0_7 && li_settings_is_shared(d->registry->engine);
 
-    return is_exposed ? call + VERSION_STEP : call;
+    return is_exposed ? call + LII_VERSION_STEP : call;
 }
 
 /* Chooses a free ID. A program that computes its options and never prunes would fill the store, so at a limit the call
@@ -288,7 +312,7 @@ static void choose_trigger_id(trigger_declaration *d)
     int n_stale = 0;
     const li_trigger *t;
 
-    for (; (t = lii_trigger_find(r, numbered_id(d->group, number, d->id))) != NULL; number += VERSION_STEP) {
+    for (; (t = lii_trigger_find(r, numbered_id(d->group, number, d->id))) != NULL; number += LII_VERSION_STEP) {
         if (!lii_trigger_is_numbered(t) || t->is_declared)
             continue;
         if (n_stale++ == 0)
@@ -360,6 +384,8 @@ static li_status plan_declaration(trigger_declaration *d, lii_swap *swap, li_err
     d->trigger->sequence = r->locked.sequence + 1;
     if (old)
         lii_trigger_copy_life(d->trigger, old);
+    if (d->group)
+        mark_call_locked(d, swap);
     pthread_mutex_unlock(&r->locked.lock);
     lii_swap_add(swap, d->trigger, old, !d->spec.is_disabled);
     return status;
@@ -417,6 +443,38 @@ static li_status store_declaration(trigger_declaration *d, li_error *err)
         warn_of_repeated_id(d->trigger);
     lii_swap_fini(&swap);
     return status;
+}
+
+/* ---- an unchanged trigger */
+
+static li_status store_marks(const trigger_declaration *d, li_error *err)
+{
+    lii_swap swap;
+    li_status status = lii_swap_init(&swap, d->registry, 0) == LI_OK ? LI_OK : lii_no_memory(err, "a trigger");
+
+    pthread_mutex_lock(&d->registry->locked.lock);
+    mark_call_locked(d, &swap);
+    pthread_mutex_unlock(&d->registry->locked.lock);
+    if (status == LI_OK)
+        status = apply_swap(&swap, "", err);
+    lii_swap_fini(&swap);
+    return status;
+}
+
+static li_status adopt_trigger(const trigger_declaration *d, li_error *err)
+{
+    lii_triggers *r = d->registry;
+    li_status status = LI_OK;
+
+    pthread_mutex_lock(&r->locked.lock);
+    if (d->trigger->is_parked)
+        status = lii_firing_reserve_locked(r, d->trigger);
+    pthread_mutex_unlock(&r->locked.lock);
+    if (status != LI_OK)
+        return lii_no_memory(err, "a trigger");
+    if (d->trigger->origin != d->origin)
+        status = lii_trigger_store_origin(d->trigger, d->origin, err);
+    return status == LI_OK && d->group ? store_marks(d, err) : status;
 }
 
 /* ---- the calls */
@@ -548,7 +606,8 @@ li_status lii_trigger_declare(li_engine *engine, const li_trigger_spec *spec, li
     return status;
 }
 
-/* A guess about the origin is enough only for a dormant trigger, which release 0.7 would have deleted too. */
+/* A guess about the origin is enough only for a dormant trigger, which release 0.7 would have deleted too. A declared
+ * trigger is revived if an older version of the program has superseded it since, because that version's is removed. */
 static void choose_pruned(lii_swap *swap)
 {
     const lii_triggers *r = swap->registry;
@@ -556,6 +615,8 @@ static void choose_pruned(lii_swap *swap)
     for (size_t i = 0; i < r->locked.count; i++) {
         li_trigger *t = r->locked.list[i];
 
+        if (t->is_declared && t->is_superseded)
+            lii_marks_add(&swap->marks, t, t->call.position, 0);
         if (!is_stale_trigger(t))
             continue;
         if (t->origin != LII_ORIGIN_GUESSED || lii_trigger_is_dormant(t))

@@ -1,4 +1,4 @@
-/* follow.c - applies the rows of the table "trigger" that other engines have changed. The engine's follower calls it
+/* follow.c - applies the triggers and marks that other engines have changed. The engine's follower calls it
  * (lib/open.c). All rows of a refresh take effect together, because a deployment writes them together. Deliveries that
  * are under way finish with the old trigger. */
 #include "base/log.h"
@@ -75,6 +75,14 @@ static li_status add_changes(lii_swap *swap, const li_store_change *changes, siz
     return LI_OK;
 }
 
+/* A mark is removed only with its trigger. */
+static void add_marks(lii_swap *swap, const li_store_change *changes, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (lii_slice_is(changes[i].table, LII_MARK_TABLE) && !changes[i].is_removal)
+            lii_marks_add_row(&swap->marks, changes[i].key, changes[i].value);
+}
+
 li_status lii_triggers_follow(void *engine, const li_store_change *changes, size_t n)
 {
     lii_triggers *r = lii_triggers_get(engine);
@@ -87,6 +95,7 @@ li_status lii_triggers_follow(void *engine, const li_store_change *changes, size
     lii_table_init(&seen, r->allocator);
     pthread_mutex_lock(&r->changing);
     status = lii_swap_init(&swap, r, n);
+    add_marks(&swap, changes, n);
     if (status == LI_OK)
         status = add_changes(&swap, changes, n, &seen);
     if (status == LI_OK)
@@ -99,4 +108,13 @@ li_status lii_triggers_follow(void *engine, const li_store_change *changes, size
     pthread_mutex_unlock(&r->changing);
     lii_table_fini(&seen);
     return status;
+}
+
+/* If the refresh has triggers too, lii_triggers_follow has applied its marks already. */
+li_status lii_marks_follow(void *engine, const li_store_change *changes, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (lii_slice_is(changes[i].table, "trigger"))
+            return LI_OK;
+    return lii_triggers_follow(engine, changes, n);
 }

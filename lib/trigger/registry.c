@@ -77,6 +77,8 @@ static lii_trigger_chain *chain_of(li_trigger *t, int which)
 {
     if (which == LII_AT_CONTENT)
         return &t->alike;
+    if (which == LII_AT_CALL)
+        return &t->versions;
     return which == LII_AT_SOURCE ? &t->same : &t->at;
 }
 
@@ -84,6 +86,8 @@ static li_slice key_of(const li_trigger *t, int which)
 {
     if (which == LII_AT_CONTENT)
         return lii_piece((const char *)&t->declared, sizeof t->declared);
+    if (which == LII_AT_CALL)
+        return lii_piece((const char *)&t->call, sizeof t->call);
     return which == LII_AT_SOURCE ? lii_piece(t->source_arn, strlen(t->source_arn)) : lii_option_text(t, t->kind->place);
 }
 
@@ -146,12 +150,16 @@ li_status lii_source_link_locked(lii_triggers *r, li_trigger *t)
 
     if (status == LI_OK && t->group)
         status = lii_table_reserve(&r->locked.by_content, 1);
+    if (status == LI_OK && t->group)
+        status = lii_table_reserve(&r->locked.by_call, 1);
     if (status == LI_OK)
         status = link_locked(&r->locked.by_source, t, LII_AT_SOURCE);
     if (status == LI_OK && has_place(t) && (status = link_locked(&r->locked.by_place, t, LII_AT_PLACE)) != LI_OK)
         unlink_locked(&r->locked.by_source, t, LII_AT_SOURCE);
-    if (status == LI_OK && t->group)
+    if (status == LI_OK && t->group) {
         link_locked(&r->locked.by_content, t, LII_AT_CONTENT);
+        link_locked(&r->locked.by_call, t, LII_AT_CALL);
+    }
     lii_triggers_changed_locked(r, t);
     return status;
 }
@@ -159,11 +167,22 @@ li_status lii_source_link_locked(lii_triggers *r, li_trigger *t)
 void lii_source_unlink_locked(lii_triggers *r, li_trigger *t)
 {
     unlink_locked(&r->locked.by_source, t, LII_AT_SOURCE);
-    if (t->group)
+    if (t->group) {
         unlink_locked(&r->locked.by_content, t, LII_AT_CONTENT);
+        unlink_locked(&r->locked.by_call, t, LII_AT_CALL);
+    }
     if (has_place(t))
         unlink_locked(&r->locked.by_place, t, LII_AT_PLACE);
     lii_triggers_changed_locked(r, t);
+}
+
+void lii_trigger_move_call_locked(lii_triggers *r, li_trigger *t, uint64_t position)
+{
+    if (t->call.position == position)
+        return;
+    unlink_locked(&r->locked.by_call, t, LII_AT_CALL);
+    t->call.position = position;
+    link_locked(&r->locked.by_call, t, LII_AT_CALL);
 }
 
 li_status lii_trigger_link_stored_locked(lii_triggers *r, li_trigger *t)
@@ -258,6 +277,7 @@ static void *registry_make(li_engine *engine)
     lii_table_init(&r->locked.by_place, allocator);
     lii_table_init(&r->locked.place_records, allocator);
     lii_table_init(&r->locked.by_content, allocator);
+    lii_table_init(&r->locked.by_call, allocator);
     lii_table_init(&r->locked.groups, allocator);
     lii_table_init(&r->locked.declared_ids, allocator);
     lii_table_init(&r->locked.aliases, allocator);
@@ -299,6 +319,7 @@ static void registry_free(void *registry)
     lii_table_fini(&r->locked.by_source);
     lii_table_fini(&r->locked.by_place);
     lii_table_fini(&r->locked.by_content);
+    lii_table_fini(&r->locked.by_call);
     free_with_values(&r->locked.groups);
     free_with_values(&r->locked.declared_ids);
     free_with_values(&r->locked.aliases);

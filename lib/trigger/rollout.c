@@ -1,5 +1,5 @@
-/* rollout.c - decides what fires in this process when another one removes a trigger that this run has declared. follow.c
- * and declare.c call it under `changing`.
+/* rollout.c - decides what fires in this process when another one adds to or removes the triggers that this run has
+ * declared. follow.c and declare.c call it under `changing`.
  *
  * The store has the wiring of the version that started last, and that version may be about to end. So a trigger that a
  * conflicting declaration has displaced goes on firing here, in place of its rivals. Nothing is written back, and so
@@ -126,9 +126,20 @@ static int has_displaced_rival(const lii_triggers *r, const li_trigger *stored)
     return 0;
 }
 
+/* Whether an event could reach both t and this run's own version of its call. The source ARN tells that only if the
+ * kind takes it from an option, because a rule or a route is its own source. */
+static int repeats_own_call(lii_triggers *r, const li_trigger *t)
+{
+    const li_trigger *own = t->group ? lii_trigger_of_call_locked(r, t) : NULL;
+
+    if (!own || own->is_leaving)
+        return 0;
+    return !t->kind->source_arn[0] || strcmp(own->source_arn, t->source_arn) == 0;
+}
+
 static void choose_firing(const lii_swap *swap)
 {
-    const lii_triggers *r = swap->registry;
+    lii_triggers *r = swap->registry;
 
     for (const li_trigger *old = swap->removed; old; old = old->next_leaving) {
         if (is_own_trigger(old) && !is_stored_again(r, old))
@@ -139,7 +150,10 @@ static void choose_firing(const lii_swap *swap)
     }
     for (size_t i = 0; i < swap->n_added; i++) {
         li_trigger *t = swap->added[i].trigger;
+        const li_trigger *old = swap->added[i].old;
+        int is_new = !old || old->declared != t->declared;
 
+        t->is_successor |= is_new && !repeats_own_call(r, t);
         if (!is_contested(r, t))
             continue;
         t->is_successor = 1;

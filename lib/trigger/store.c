@@ -94,27 +94,38 @@ li_status lii_trigger_store_origin(const li_trigger *t, lii_origin origin, li_er
     return status;
 }
 
+enum { ROWS_OF_TRIGGER = 3 };
+
+/* Lists the removals of the trigger's own row, its last run and its mark, as far as it can have them. */
+static size_t list_row_removals(const li_trigger *t, li_store_change *changes)
+{
+    size_t n = 0;
+
+    changes[n] = change_of(t);
+    changes[n++].is_removal = 1;
+    if (lii_last_run_is_kept(t))
+        changes[n++] = lii_last_run_removal(t);
+    if (t->group)
+        changes[n++] = lii_mark_removal(t);
+    return n;
+}
+
 /* The row of a replaced trigger is overwritten instead. */
 static size_t list_removals(const lii_swap *swap, li_store_change *changes)
 {
     const li_trigger *t;
     size_t n = 0;
 
-    for (t = swap->removed; t; t = t->next_leaving) {
-        if (t->is_leaving == LII_REPLACED)
-            continue;
-        changes[n] = change_of(t);
-        changes[n++].is_removal = 1;
-        if (lii_last_run_is_kept(t))
-            changes[n++] = lii_last_run_removal(t);
-    }
+    for (t = swap->removed; t; t = t->next_leaving)
+        if (t->is_leaving != LII_REPLACED)
+            n += list_row_removals(t, changes + n);
     return n;
 }
 
 li_status lii_swap_store(const lii_swap *swap, li_error *err)
 {
     li_engine *engine = swap->registry->engine;
-    size_t n = swap->n_added;
+    size_t n = swap->n_added + lii_marks_count(&swap->marks);
     li_store_change *changes;
     li_status status;
     lii_buf rows;
@@ -122,17 +133,19 @@ li_status lii_swap_store(const lii_swap *swap, li_error *err)
 
     if (!lii_store_is_given(engine) || n + swap->n_removed == 0)
         return LI_OK;
-    changes = lii_alloc(lii_engine_allocator(engine), (n + 2 * swap->n_removed) * sizeof *changes);
+    changes = lii_alloc(lii_engine_allocator(engine), (n + ROWS_OF_TRIGGER * swap->n_removed) * sizeof *changes);
     if (!changes)
         return no_memory(err);
     lii_buf_init(&rows, lii_engine_allocator(engine));
-    for (i = 0; i < n; i++) {
+    for (i = 0; i < swap->n_added; i++) {
         size_t before = rows.len;
 
         changes[i] = change_of(swap->added[i].trigger);
         write_row(swap->added[i].trigger, swap->added[i].is_enabled, &rows);
         changes[i].value.len = rows.len - before;
     }
+    for (i = swap->n_added; i < n; i++)
+        changes[i] = lii_mark_write(lii_marks_at(&swap->marks, i - swap->n_added), &rows);
     for (i = 0; i < n; at += changes[i++].value.len)     /* the buffer stays where it is now */
         changes[i].value.ptr = rows.data + at;
     n += list_removals(swap, changes + n);
@@ -144,12 +157,11 @@ li_status lii_swap_store(const lii_swap *swap, li_error *err)
 
 li_status lii_trigger_unstore(const li_trigger *t, li_error *err)
 {
-    li_store_change changes[2] = { change_of(t), lii_last_run_removal(t) };
+    li_store_change changes[ROWS_OF_TRIGGER];
 
     if (!lii_store_is_given(t->engine))
         return LI_OK;
-    changes[0].is_removal = 1;
-    return lii_store_write(t->engine, changes, lii_last_run_is_kept(t) ? 2 : 1, err);
+    return lii_store_write(t->engine, changes, list_row_removals(t, changes), err);
 }
 
 typedef struct loading {
@@ -157,7 +169,7 @@ typedef struct loading {
     li_status (*take)(void *user, li_trigger *t);
     void *user;
     li_status status;            /* of the last row that could not be taken for want of memory */
-    uint32_t reserved;
+    lii_buf marks;
 } loading;
 
 /* Releases before 0.8 store no origin. */
@@ -222,8 +234,10 @@ static int32_t load_row(void *user, li_slice key, li_slice value)
     li_trigger *t;
     li_status status = lii_trigger_read(l->engine, key, value, &t);
 
-    if (status == LI_OK)
+    if (status == LI_OK) {
+        lii_marks_restore(&l->marks, t);
         status = l->take(l->user, t);
+    }
     if (status == LI_E_NOMEM)
         l->status = status;
     else if (status != LI_OK)
@@ -233,9 +247,16 @@ static int32_t load_row(void *user, li_slice key, li_slice value)
 
 li_status lii_triggers_load(li_engine *engine, li_status (*take)(void *user, li_trigger *t), void *user)
 {
-    loading l = { engine, take, user, LI_OK, 0 };
-    li_status status = lii_store_is_given(engine) ? lii_store_each(engine, LII_S(table), load_row, &l) : LI_OK;
+    loading l = { .engine = engine, .take = take, .user = user };
+    li_status status;
 
+    if (!lii_store_is_given(engine))
+        return LI_OK;
+    lii_buf_init(&l.marks, lii_engine_allocator(engine));
+    status = lii_marks_load(engine, &l.marks); /* first, so that a superseded trigger cannot fire meanwhile */
+    if (status == LI_OK)
+        status = lii_store_each(engine, LII_S(table), load_row, &l);
+    lii_buf_fini(&l.marks);
     if (status == LI_OK)
         return l.status;
     lii_engine_journal(engine, LI_STEP_TRIGGER, NULL, "", 0, "stored-triggers-unreadable");

@@ -8,6 +8,7 @@
 li_status lii_swap_init(lii_swap *swap, lii_triggers *r, size_t n_added)
 {
     *swap = (lii_swap){ .registry = r };
+    lii_buf_init(&swap->marks, r->allocator);
     swap->added = lii_calloc(r->allocator, n_added + 1, sizeof *swap->added);
     if (!swap->added)
         return LI_E_NOMEM;
@@ -40,6 +41,7 @@ void lii_swap_fini(lii_swap *swap)
         swap->removed = t->next_leaving;
         lii_trigger_release(t); /* the registry's reference */
     }
+    lii_buf_fini(&swap->marks);
     lii_free(swap->registry->allocator, swap->added);
 }
 
@@ -62,6 +64,10 @@ void lii_swap_add(lii_swap *swap, li_trigger *t, li_trigger *old, int is_enabled
     lii_swap_remove(swap, old);
     old->is_leaving = LII_REPLACED;
     swap->n_replaced++;
+    if (t->declared != old->declared)
+        return;
+    t->call = old->call; /* an update leaves the mark valid */
+    t->is_superseded = old->is_superseded;
 }
 
 li_status lii_swap_link_locked(lii_swap *swap)
@@ -80,9 +86,21 @@ li_status lii_swap_link_locked(lii_swap *swap)
 static li_status reserve_locked(const lii_swap *swap)
 {
     lii_triggers *r = swap->registry;
+    size_t n_marks = lii_marks_count(&swap->marks);
     size_t n_scheduled = 0;
     size_t i;
 
+    if (swap->marks.status != LI_OK || lii_table_reserve(&r->locked.by_call, n_marks) != LI_OK)
+        return LI_E_NOMEM;
+    for (i = 0; i < n_marks; i++) {
+        const li_trigger *t = lii_trigger_find(r, lii_slice(lii_marks_at(&swap->marks, i)->id, LI_Z));
+
+        if (!t || !lii_firing_of(t))
+            continue;
+        n_scheduled++;
+        if (lii_firing_reserve_locked(r, t) != LI_OK)
+            return LI_E_NOMEM;
+    }
     if (lii_list_reserve_locked(r, swap->n_added) != LI_OK)
         return LI_E_NOMEM;
     if (lii_table_reserve(&r->locked.by_id, swap->n_added) != LI_OK)
@@ -220,6 +238,7 @@ void lii_swap_commit(lii_swap *swap)
     for (t = swap->removed; t; t = t->next_leaving)
         hide_locked(r, t);
     update_list_locked(swap);
+    lii_marks_apply_locked(r, &swap->marks);
     pthread_mutex_unlock(&r->locked.lock);
     swap->is_committed = 1;
 }

@@ -6,7 +6,7 @@
 #ifndef LII_TRIGGER_SWAP_H
 #define LII_TRIGGER_SWAP_H
 
-#include "trigger/trigger.h"
+#include "trigger/mark.h"
 
 enum { LII_REMOVED = 1, LII_REPLACED = 2 }; /* li_trigger.is_leaving */
 
@@ -24,6 +24,7 @@ typedef struct lii_swap {
     size_t n_removed;
     size_t n_replaced; /* they count as added and as removed */
     size_t n_linked;   /* so many of `added` are in the chains of their sources */
+    lii_buf marks;     /* of listed or added triggers; the caller adds them before lii_swap_prepare */
     int is_committed;
 } lii_swap;
 

@@ -42,7 +42,7 @@ typedef struct lii_triggers lii_triggers;
 
 /* ---- a stored trigger */
 
-enum { LII_AT_SOURCE = 1, LII_AT_PLACE = 2, LII_AT_CONTENT = 3 };
+enum { LII_AT_SOURCE = 1, LII_AT_PLACE = 2, LII_AT_CONTENT = 3, LII_AT_CALL = 4 };
 typedef struct lii_trigger_chain {
     li_trigger *next, *prev;
 } lii_trigger_chain;
@@ -64,6 +64,12 @@ typedef struct lii_trigger_group {
     char prefix[];
 } lii_trigger_group;
 
+/* One li_function_on call of a program. Its bytes are the key of by_call. */
+typedef struct lii_trigger_call {
+    uint64_t group;    /* the group's address */
+    uint64_t position; /* among the calls for that group, from 1 */
+} lii_trigger_call;
+
 struct li_trigger {
     atomic_uint refs;            /* one of the registry, one of each delivery under way */
     int32_t is_enabled;          /* registry lock */
@@ -75,9 +81,10 @@ struct li_trigger {
     int32_t is_restored;         /* changing; read from the store, and not put or updated since */
     int32_t is_direct;           /* kind->code->direct handles its events, and function may be empty */
     int32_t is_leaving;          /* changing; a swap (swap.h) is about to remove it */
-    lii_origin origin;           /* this and the next four change under both `changing` and the registry lock */
+    lii_origin origin;           /* this and the next five change under both `changing` and the registry lock */
     int32_t is_declared;         /* a short call of this run has declared its ID */
-    int32_t is_successor;        /* it follows a trigger of its source that this run has declared and lost (rollout.c) */
+    int32_t is_superseded;       /* its mark says that another version of its call is the current one (mark.h) */
+    int32_t is_successor;        /* a newer version of the program has declared it while this one runs (rollout.c) */
     int32_t is_displaced;        /* another process's declaration has removed its row, but it still fires here */
     int32_t is_shadowed;         /* it conflicts with a displaced one */
     int32_t is_of_0_7;           /* its origin is or was LII_ORIGIN_GUESSED */
@@ -86,6 +93,8 @@ struct li_trigger {
     lii_trigger_group *group;    /* NULL: its ID has another form */
     uint64_t number;             /* with a group: the N of its ID */
     lii_trigger_chain alike;     /* registry lock; with a group: those with the same checksum `declared` */
+    lii_trigger_call call;       /* registry lock; with a group: the last call that has declared it, in any process */
+    lii_trigger_chain versions;  /* registry lock; with a group: those with the same call */
     li_engine *engine;
     const lii_trigger_kind *kind;
     li_trigger *next_leaving;    /* changing; in the list of that swap */
@@ -121,12 +130,15 @@ static inline int lii_trigger_is_numbered(const li_trigger *t)
     return t->group && t->origin == LII_ORIGIN_NUMBERED;
 }
 
-/* A dormant trigger does not fire in this process, because the program has declared only others of its group, or a conflicting one. */
+/* A dormant trigger does not fire in this process, which has not declared it. It is superseded, or conflicts with a declared one, or
+ * this run has found it in the store and has declared only others of its group. */
 static inline int lii_trigger_is_dormant(const li_trigger *t)
 {
     if (!lii_trigger_is_numbered(t) || t->is_declared)
         return 0;
-    return t->is_shadowed || (t->group->is_declared && !t->is_successor);
+    if (t->is_superseded || t->is_shadowed)
+        return 1;
+    return t->group->is_declared && !t->is_successor;
 }
 
 /* The caller holds the registry lock. */
@@ -157,6 +169,7 @@ struct lii_triggers {
         lii_table by_place;      /* the first at each place, of any kind */
         lii_table place_records; /* by place: one allocation that a kind has derived from the triggers there; freed when they change */
         lii_table by_content;    /* the first of each chain `alike` */
+        lii_table by_call;       /* the first of each chain `versions` */
         lii_table groups;        /* by FUNCTION-KIND */
         lii_table declared_ids;  /* of this run's short calls. Each value is the allocated key */
         lii_table aliases;       /* by FUNCTION-KIND-N, where this run's Nth call has a trigger with another ID (declare.c) */
@@ -280,6 +293,8 @@ size_t lii_trigger_place_locked(const lii_triggers *r, const li_trigger *t); /* 
 /* Triggers of one source ARN are linked, and those at one place, in no order. LI_E_NOMEM: it is not among them. */
 li_status lii_source_link_locked(lii_triggers *r, li_trigger *t);
 void lii_source_unlink_locked(lii_triggers *r, li_trigger *t);
+/* Changes the call of a linked trigger that has a group. The caller has reserved a place in by_call. */
+void lii_trigger_move_call_locked(lii_triggers *r, li_trigger *t, uint64_t position);
 
 li_status lii_triggers_open(li_engine *engine, lii_triggers **r, li_error *err);  /* for a call from outside */
 li_trigger *lii_trigger_retain(lii_triggers *r, li_slice id);                      /* NULL: there is none */
@@ -302,9 +317,10 @@ void lii_trigger_lint(li_trigger *t);                                /* warns ab
 
 /* ---- declare.c */
 size_t lii_trigger_group_len(const li_trigger *t);                   /* of FUNCTION-KIND in its ID; 0: the ID has another form */
-li_status lii_trigger_join_locked(lii_triggers *r, li_trigger *t);   /* sets group and is_declared */
+li_status lii_trigger_join_locked(lii_triggers *r, li_trigger *t);   /* sets group, call and is_declared */
 void lii_trigger_count_locked(lii_triggers *r, const li_trigger *t); /* updates its group, once it is in by_id */
 int lii_triggers_conflict(const li_trigger *t, const li_trigger *other); /* of one source: they cannot both be stored */
+li_trigger *lii_trigger_of_call_locked(lii_triggers *r, const li_trigger *t); /* this run's version of t's call; NULL: none */
 li_trigger *lii_trigger_retain_named(lii_triggers *r, li_slice id);  /* lii_trigger_retain for an ID from the program */
 int lii_trigger_accepts_locked(li_trigger *t);                       /* lii_trigger_fires for a matching event; a dormant one warns once */
 int lii_trigger_is_doubled_locked(const lii_triggers *r, const li_trigger *t); /* an old schedule fires beside the declared one */
@@ -312,6 +328,7 @@ void lii_trigger_undeclare(lii_triggers *r, li_slice id);            /* under `c
 
 /* ---- follow.c */
 li_status lii_triggers_follow(void *engine, const li_store_change *changes, size_t n);   /* for lib/open.c */
+li_status lii_marks_follow(void *engine, const li_store_change *changes, size_t n);      /* likewise */
 
 /* ---- spec.c */
 /* The function that a spec names must exist. A kind with direct triggers may name none; lii_trigger_check_target decides about that. */

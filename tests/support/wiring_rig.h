@@ -13,17 +13,23 @@ static struct {
     li_store_ops real, ops;
     atomic_int n_writes, n_removals;
     int kill_at, fail_at; /* the number of a write; 0: none */
-    int is_0_7;           /* no origin is stored */
+    int is_0_7;           /* no origin and no mark is stored */
+    int is_0_8;           /* no mark is stored or removed */
     int is_in_memory;     /* the next engine has no storage */
     char log[8000];
 } watched;
+
+static inline int is_row_of(const li_store_change *change, const char *table)
+{
+    return change->table.len == strlen(table) && memcmp(change->table.ptr, table, change->table.len) == 0;
+}
 
 static inline li_status write_as_0_7(void *self, li_store_change change, li_error *err)
 {
     static const char *const members[] = { "\"origin\"", "\"wired\"" };
     char row[2000];
 
-    if (change.table.len == 8 && memcmp(change.table.ptr, "declared", 8) == 0)
+    if (is_row_of(&change, "declared"))
         return LI_OK;
     ck_assert_uint_lt(change.value.len, sizeof row);
     memcpy(row, change.value.ptr, change.value.len);
@@ -33,6 +39,22 @@ static inline li_status write_as_0_7(void *self, li_store_change change, li_erro
             strstr(row, members[i])[1] = '_';
     change.value.ptr = row;
     return watched.real.write(self, &change, 1, err);
+}
+
+static inline li_status write_as_old_release(void *self, const li_store_change *changes, size_t n, li_error *err)
+{
+    li_store_change known[16];
+    size_t n_known = 0;
+
+    ck_assert_uint_le(n, 16);
+    for (size_t i = 0; i < n; i++)
+        if (!is_row_of(&changes[i], "shared-trigger-mark"))
+            known[n_known++] = changes[i];
+    if (n_known == 0)
+        return LI_OK;
+    if (watched.is_0_7 && n_known == 1 && !known->is_removal)
+        return write_as_0_7(self, *known, err);
+    return watched.real.write(self, known, n_known, err);
 }
 
 static inline li_status watch_write(void *self, const li_store_change *changes, size_t n, li_error *err)
@@ -46,8 +68,8 @@ static inline li_status watch_write(void *self, const li_store_change *changes, 
     for (size_t i = 0; i < n; i++)
         if (changes[i].is_removal)
             watched.n_removals++;
-    if (watched.is_0_7 && n == 1 && !changes->is_removal)
-        return write_as_0_7(self, *changes, err);
+    if (watched.is_0_7 || watched.is_0_8)
+        return write_as_old_release(self, changes, n, err);
     return watched.real.write(self, changes, n, err);
 }
 
@@ -123,6 +145,21 @@ static inline uint64_t upload(li_engine *engine, const char *bucket)
     object.key = li_z("in/cat.jpg");
     MUST(li_s3_occur(engine, &object, &n, &rig.err));
     return n;
+}
+
+/* What engine::schedule does without keep(). */
+static inline void put_schedule(const char *function, const char *id, const char *expression)
+{
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+    char options[100];
+
+    snprintf(options, sizeof options, "{\"expression\":\"%s\"}", expression);
+    spec.kind = li_z("schedule");
+    spec.function = li_z(function);
+    spec.id = li_z(id);
+    spec.options = li_z(options);
+    spec.flags = LI_TRIGGER_DECLARED;
+    MUST(li_trigger_put(APP, &spec, NULL, &rig.err));
 }
 
 static inline void add_trigger_id(void *ids, const li_trigger_info *info)

@@ -64,7 +64,7 @@ START_TEST(test_a_running_process_loses_no_event_during_a_rollout)
     MUST(li_settings_refresh(running, &rig.err));
     ck_assert_uint_eq(upload(running, "second"), 1);
     ck_assert_uint_eq(upload(running, "third"), 1);
-    ck_assert_uint_eq(upload(running, "fourth"), 0);
+    ck_assert_uint_eq(upload(running, "fourth"), 1);
 
     watched.is_0_7 = 1; /* its start deletes the second trigger, and creates it again */
     restart();
