@@ -41,6 +41,7 @@ static uint64_t clock_next_due(void *user)
 
 static void clock_run_due(void *user)
 {
+    lii_note_run(user);
     lii_step(user);
 }
 
@@ -516,6 +517,16 @@ static int is_busy_locked(li_engine *engine)
 LII_COLD int lii_engine_is_shared(const li_engine *engine)
 {
     return (engine->queue_ops.caps & LI_QUEUE_SHARED) != 0;
+}
+
+int lii_engine_is_declaring(const li_engine *engine)
+{
+    return !atomic_load(&engine->has_run) && !atomic_load(&engine->has_pruned) && !lii_inside(engine);
+}
+
+int lii_engine_note_prune(li_engine *engine)
+{
+    return !atomic_exchange(&engine->has_pruned, 1);
 }
 
 static void take_apart(li_engine *engine)

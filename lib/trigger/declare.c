@@ -28,7 +28,8 @@ typedef struct trigger_declaration {
     lii_triggers *registry;
     const lii_trigger_kind *kind;
     li_trigger_spec spec;
-    lii_origin origin;
+    lii_origin origin; /* for the row */
+    int is_declared;   /* it is a short call, or a put with LI_TRIGGER_DECLARED, even if that comes at run time */
     uint32_t checksum;
     lii_trigger_group *group; /* only for LII_ORIGIN_NUMBERED */
     char id[TRIGGER_ID_SIZE];
@@ -263,7 +264,7 @@ int lii_triggers_conflict(const li_trigger *t, const li_trigger *other)
 /* A plain put displaces only dormant triggers, which release 0.7 would have deleted by then. */
 static int may_displace(const li_trigger *t, const li_trigger *other)
 {
-    return t->origin == LII_ORIGIN_OTHER ? lii_trigger_is_dormant(other) : is_stale_trigger(other);
+    return t->is_declared ? is_stale_trigger(other) : lii_trigger_is_dormant(other);
 }
 
 /* Adds the stale triggers that are in the way of t to the swap's removals, and no more than necessary. */
@@ -333,7 +334,7 @@ static li_status make_declared(trigger_declaration *d, li_error *err)
         return status;
     d->trigger->declared = d->checksum;
     d->trigger->origin = d->origin;
-    d->trigger->is_declared = d->origin != LII_ORIGIN_OTHER;
+    d->trigger->is_declared = d->is_declared;
     status = lii_trigger_check_target(d->trigger, err);
     if (status == LI_OK)
         status = lii_trigger_check_permission(d->trigger, err);
@@ -405,7 +406,7 @@ static li_status apply_swap(lii_swap *swap, const char *why_removed, li_error *e
 /* Two calls of engine.schedule have the same default ID. A chosen ID, keep() or a removal shows that a change is meant. */
 static int repeats_default_id(const trigger_declaration *d)
 {
-    const li_trigger *old = d->origin == LII_ORIGIN_NAMED ? lii_trigger_find(d->registry, d->spec.id) : NULL;
+    const li_trigger *old = d->is_declared && !d->group ? lii_trigger_find(d->registry, d->spec.id) : NULL;
 
     return old && old->is_declared && lii_firing_of(old) && strcmp(old->id, old->journal_name) == 0;
 }
@@ -500,9 +501,10 @@ static void note_declaration_locked(const trigger_declaration *d, char *key)
 
     t->is_restored = 0;
     t->origin = d->origin;
-    t->is_declared = d->origin != LII_ORIGIN_OTHER;
+    t->is_declared = d->is_declared;
     memcpy(key, t->id, sizeof t->id);
-    if (t->is_declared && !lii_table_get(&r->locked.declared_ids, key, strlen(key)))
+    lii_free(r->allocator, lii_table_remove(&r->locked.declared_ids, key, strlen(key)));
+    if (t->is_declared)
         lii_table_put(&r->locked.declared_ids, key, strlen(key), key, NULL);
     else
         lii_free(r->allocator, key);
@@ -571,7 +573,8 @@ static li_status declare_trigger(li_engine *engine, const li_trigger_spec *spec,
     if (!d.spec.id.ptr && origin != LII_ORIGIN_NUMBERED)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, "id",
                          "a trigger must have an ID to be created or replaced with put");
-    if (d.spec.flags & LI_TRIGGER_DECLARED)
+    d.is_declared = origin == LII_ORIGIN_NUMBERED || (d.spec.flags & LI_TRIGGER_DECLARED);
+    if ((d.spec.flags & LI_TRIGGER_DECLARED) && lii_engine_is_declaring(engine))
         d.origin = LII_ORIGIN_NAMED;
     status = lii_triggers_open(engine, &d.registry, err);
     if (status != LI_OK)
@@ -628,7 +631,26 @@ static void choose_pruned(lii_swap *swap)
     }
 }
 
-li_status lii_triggers_prune(li_engine *engine, li_error *err)
+/* Stores the origin of the puts with LI_TRIGGER_DECLARED that came after the engine's start. */
+static li_status declare_late_puts(lii_triggers *r, li_error *err)
+{
+    for (size_t i = 0; i < r->locked.count; i++) {
+        li_trigger *t = r->locked.list[i];
+        li_status status;
+
+        if (!t->is_declared || t->origin != LII_ORIGIN_OTHER)
+            continue;
+        status = lii_trigger_store_origin(t, LII_ORIGIN_NAMED, err);
+        if (status != LI_OK)
+            return status;
+        pthread_mutex_lock(&r->locked.lock);
+        t->origin = LII_ORIGIN_NAMED;
+        pthread_mutex_unlock(&r->locked.lock);
+    }
+    return LI_OK;
+}
+
+li_status lii_triggers_prune(li_engine *engine, int is_first, li_error *err)
 {
     lii_triggers *r;
     li_status status = lii_triggers_open(engine, &r, err);
@@ -644,6 +666,8 @@ li_status lii_triggers_prune(li_engine *engine, li_error *err)
         status = lii_no_memory(err, "triggers");
     }
     lii_swap_fini(&swap);
+    if (status == LI_OK && is_first)
+        status = declare_late_puts(r, err);
     pthread_mutex_unlock(&r->changing);
     return status;
 }

@@ -82,7 +82,7 @@ struct li_trigger {
     int32_t is_direct;           /* kind->code->direct handles its events, and function may be empty */
     int32_t is_leaving;          /* changing; a swap (swap.h) is about to remove it */
     lii_origin origin;           /* this and the next five change under both `changing` and the registry lock */
-    int32_t is_declared;         /* a short call of this run has declared its ID */
+    int32_t is_declared;         /* a short call of this run, or a put with LI_TRIGGER_DECLARED, has set its ID */
     int32_t is_superseded;       /* its mark says that another version of its call is the current one (mark.h) */
     int32_t is_successor;        /* a newer version of the program has declared it while this one runs (rollout.c) */
     int32_t is_displaced;        /* another process's declaration has removed its row, but it still fires here */

@@ -5,7 +5,9 @@
  * apart from the functions' rows, because older releases rewrite those without the members that they do not know.
  *
  * A claim is written before its setting, and covers both the old and the new value until that is stored too. A kill
- * between the writes therefore leaves no setting without its origin. */
+ * between the writes therefore leaves no setting without its origin.
+ *
+ * A call at run time is no declaration, so its setting has no claim. */
 #include <stdlib.h>
 
 #include "json/scan.h"
@@ -123,26 +125,25 @@ static li_status write_declared(li_engine *engine, const lii_option *option, con
 
 /* Writing an unchanged setting would restart the execution environments of other processes. A target is written in any
  * case, because that checks whether it still exists. */
-static int needs_no_write(const lii_option *option, const option_claim *claim)
+static int is_unchanged_setting(const lii_option *option, int64_t current)
 {
-    int64_t value = lii_option_checksum(option);
     int is_target = option->text.ptr && option->which != LII_OPTION_VARIABLE;
 
-    return !is_target && claim->current == value && claim_is_for(claim, value);
+    return !is_target && current == lii_option_checksum(option);
 }
 
-li_status lii_options_declare(li_engine *engine, const lii_option *options, size_t n, const li_event_config *config,
-                              li_error *err)
+static int needs_no_write(const lii_option *option, const option_claim *claim)
+{
+    return is_unchanged_setting(option, claim->current) && claim_is_for(claim, claim->current);
+}
+
+static li_status set_with_claims(li_engine *engine, const lii_option *options, size_t n, const li_event_config *config,
+                                 li_error *err)
 {
     option_claim claims[LII_OPTION_COUNT] = { { .value = 0 } };
+    li_status status = LI_OK;
     size_t n_begun = 0;
-    li_status status;
 
-    if (!lii_store_is_given(engine))
-        return write_declared(engine, options, config, err);
-    status = lii_settings_hold(engine, err);
-    if (status != LI_OK)
-        return status;
     for (; n_begun < n; n_begun++) {
         status = begin_claim(engine, &options[n_begun], &claims[n_begun], err);
         if (status != LI_OK)
@@ -152,6 +153,57 @@ li_status lii_options_declare(li_engine *engine, const lii_option *options, size
         status = write_declared(engine, options, config, err);
     for (size_t i = 0; i < n_begun; i++)
         end_claim(engine, &options[i], &claims[i], status);
+    return status;
+}
+
+/* ---- setting at run time */
+
+static li_status drop_claim(li_engine *engine, const lii_option *option, li_error *err)
+{
+    option_claim claim;
+    li_status status = read_claim(engine, option, &claim, err);
+
+    if (status == LI_OK && lii_names_count(engine, LII_COUNT_DECLARATIONS, claim.key.data, 1) == 0)
+        status = lii_no_memory(err, "a setting");
+    if (status == LI_OK && lii_names_count(engine, LII_COUNT_LATE_SETTINGS, claim.key.data, 1) == 0)
+        status = lii_no_memory(err, "a setting");
+    if (status == LI_OK && claim.value != 0)
+        status = write_claim(engine, &claim, 0, 0, err);
+    lii_baseline_unset(engine, option->function, option->which);
+    lii_buf_fini(&claim.key);
+    return status;
+}
+
+/* The setting comes first, so that a refused value leaves the claim of the old one. */
+static li_status set_without_claims(li_engine *engine, const lii_option *options, size_t n,
+                                    const li_event_config *config, li_error *err)
+{
+    int64_t current = 0;
+    li_status status = LI_OK;
+
+    if (lii_option_read(engine, options, &current) != LI_OK)
+        return lii_no_memory(err, "a setting");
+    if (config || !is_unchanged_setting(options, current))
+        status = write_declared(engine, options, config, err);
+    for (size_t i = 0; i < n && status == LI_OK; i++)
+        status = drop_claim(engine, &options[i], err);
+    return status;
+}
+
+li_status lii_options_declare(li_engine *engine, const lii_option *options, size_t n, const li_event_config *config,
+                              li_error *err)
+{
+    li_status status;
+
+    if (!lii_store_is_given(engine))
+        return write_declared(engine, options, config, err);
+    status = lii_settings_hold(engine, err);
+    if (status != LI_OK)
+        return status;
+    if (lii_engine_is_declaring(engine))
+        status = set_with_claims(engine, options, n, config, err);
+    else
+        status = set_without_claims(engine, options, n, config, err);
     li_settings_unlock(engine);
     return status;
 }
@@ -223,6 +275,24 @@ static int32_t collect_claim_key(void *keys, li_slice key, li_slice value)
     return lii_buf_add_byte(keys, '\0') != LI_OK;
 }
 
+/* keys has those of claims, each with its NUL. */
+static li_status for_each_option(li_engine *engine, lii_buf *keys,
+                                 li_status (*each)(li_engine *engine, const lii_option *option, li_error *err),
+                                 li_error *err)
+{
+    li_status status = keys->status == LI_OK ? LI_OK : lii_no_memory(err, "the declared settings");
+
+    for (size_t at = 0; status == LI_OK && at < keys->len;) {
+        char *key = keys->data + at;
+        lii_option option;
+
+        at += strlen(key) + 1;
+        if (parse_claim_key(key, &option))
+            status = each(engine, &option, err);
+    }
+    return status;
+}
+
 li_status lii_options_prune(li_engine *engine, li_error *err)
 {
     li_status status;
@@ -231,17 +301,37 @@ li_status lii_options_prune(li_engine *engine, li_error *err)
     lii_buf_init(&keys, lii_engine_allocator(engine));
     status = lii_store_each(engine, LII_S(claim_table), collect_claim_key, &keys);
     if (status == LI_OK)
-        status = keys.status;
-    if (status != LI_OK)
+        status = for_each_option(engine, &keys, prune_option, err);
+    else
         lii_error(err, status, LI_DETAIL_NONE, NULL, "cannot list the declared settings: %s", li_strerror(status));
-    for (size_t at = 0; status == LI_OK && at < keys.len;) {
-        char *key = keys.data + at;
-        lii_option option;
+    lii_buf_fini(&keys);
+    return status;
+}
 
-        at += strlen(key) + 1;
-        if (parse_claim_key(key, &option))
-            status = prune_option(engine, &option, err);
-    }
+static void collect_late_key(void *keys, const char *key)
+{
+    lii_buf_add(keys, key, strlen(key) + 1);
+}
+
+static li_status claim_current_value(li_engine *engine, const lii_option *option, li_error *err)
+{
+    option_claim claim;
+    li_status status = read_claim(engine, option, &claim, err);
+
+    if (status == LI_OK && !claim_is_for(&claim, claim.current))
+        status = write_claim(engine, &claim, claim.current, 0, err);
+    lii_buf_fini(&claim.key);
+    return status;
+}
+
+li_status lii_options_declare_late(li_engine *engine, li_error *err)
+{
+    li_status status;
+    lii_buf keys;
+
+    lii_buf_init(&keys, lii_engine_allocator(engine));
+    lii_names_each(engine, LII_COUNT_LATE_SETTINGS, collect_late_key, &keys);
+    status = for_each_option(engine, &keys, claim_current_value, err);
     lii_buf_fini(&keys);
     return status;
 }

@@ -192,6 +192,8 @@ struct li_engine {
     const lii_mapping_reports *_Atomic mapping_reports; /* set before the registry of mappings exists */
     atomic_int has_watchers;         /* settings/follow.c: li_settings_watch was called */
     lii_sharing sharing;             /* engine.c and the queue fill it */
+    atomic_int has_run;              /* the application has started or stepped it, or has asked it for an invocation */
+    atomic_int has_pruned;           /* li_engine_prune was called */
     atomic_uint signs_of_running;    /* LII_IS_STEPPED and LII_HAS_HANDLERS, if the queue is shared */
     atomic_ullong refreshed_ns;      /* settings/follow.c: when the last refresh ended */
     lii_timer outcome_poll;          /* event/outcome.c */
@@ -440,6 +442,12 @@ static inline void lii_note_running(li_engine *engine, unsigned sign)
         return;
     if ((atomic_fetch_or(&engine->signs_of_running, sign) | sign) == LII_RUNS_EVENTS)
         engine->sharing.ops->start_polling(engine->sharing.self);
+}
+
+/* Ends the program's declarations (lii_engine_is_declaring). The steps inside a waiting call, such as a send, do not. */
+static inline void lii_note_run(li_engine *engine)
+{
+    atomic_store_explicit(&engine->has_run, 1, memory_order_relaxed);
 }
 
 /* Notes the result of a call of the store for the health check, and returns it. */

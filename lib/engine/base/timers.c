@@ -412,6 +412,7 @@ li_status li_engine_step(li_engine *engine, uint64_t *n_done)
 
     if (status != LI_OK)
         return status;
+    lii_note_run(engine);
     ran = lii_step(engine);
     if (n_done)
         *n_done = (uint64_t)ran;
@@ -425,6 +426,7 @@ li_status li_engine_run_until_idle(li_engine *engine, uint64_t *n_done)
 
     if (status != LI_OK)
         return status;
+    lii_note_run(engine);
     while (lii_step(engine))
         n++;
     if (n_done)

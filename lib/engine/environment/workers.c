@@ -368,6 +368,7 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
         return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "cannot create the queue thread");
     }
     engine->locked.workers.n_wanted = n_workers;
+    lii_note_run(engine);
     atomic_store(&engine->is_threaded, 1);
     if (spawn_locked(engine, keeper_main) != 0)
         status = LI_E_NOMEM;

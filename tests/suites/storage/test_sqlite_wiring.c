@@ -162,6 +162,7 @@ START_TEST(test_the_wiring_of_0_7_is_pruned_only_after_a_run_has_declared_it)
     MUST(li_engine_prune(APP, &rig.err));
     ck_assert_int_eq(watched.n_writes, 0);
     check_contains(watched.log, "origin is unknown");
+    restart();
     wire_job();
     restart();
     MUST(li_engine_prune(APP, &rig.err));
