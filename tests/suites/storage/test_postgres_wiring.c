@@ -45,6 +45,7 @@ static li_engine *open_process(void)
 
 START_TEST(test_an_edited_program_equals_a_new_one)
 {
+    model.open_watcher = open_process;
     run_model(100, 10);
 }
 END_TEST
@@ -141,6 +142,85 @@ START_TEST(test_a_restart_of_the_old_version_does_not_undo_a_rename)
     ck_assert_uint_eq(upload_after_refresh(APP, "docs"), _i == NEW_PRUNES ? 1 : 0);
     restart();
     ck_assert_str_eq(trigger_ids(), _i == NEW_PRUNES ? "job-s3-1 " : "");
+}
+END_TEST
+
+static void on_topic(li_engine *engine, const char *topic, const char *more)
+{
+    char options[200];
+
+    snprintf(options, sizeof options, "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:%s\"%s}", topic, more);
+    MUST(li_function_on(engine, "job", "sns", options, &rig.err));
+}
+
+/* Returns the number of triggers that fire. */
+static int publish_after_refresh(li_engine *engine, const char *topic)
+{
+    uint64_t n = 0;
+    char event[200];
+
+    snprintf(event, sizeof event, "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:%s\",\"message\":\"a\"}", topic);
+    MUST(li_services_add(engine, &rig.err));
+    MUST(li_settings_refresh(engine, &rig.err));
+    MUST(li_trigger_occur(engine, "sns", LI_Z, event, LI_Z, &n, &rig.err));
+    return (int)n;
+}
+
+START_TEST(test_an_old_process_fires_its_own_trigger_and_each_event_once)
+{
+    li_engine *older = open_process();
+
+    on_topic(older, "placed", "");
+    on_topic(older, "news", "");
+    restart();
+    on_topic(APP, "paid", "");
+    on_topic(APP, "news", ",\"filterScope\":\"MessageBody\"");
+    ck_assert_int_eq(publish_after_refresh(older, "placed"), 1);
+    ck_assert_int_eq(publish_after_refresh(older, "paid"), 1);
+    ck_assert_int_eq(publish_after_refresh(older, "news"), 1);
+    ck_assert_int_eq(publish_after_refresh(APP, "placed"), 0);
+    ck_assert_int_eq(publish_after_refresh(APP, "news"), 1);
+    MUST(li_engine_free(older));
+}
+END_TEST
+
+START_TEST(test_a_prune_revives_the_triggers_that_an_old_version_has_superseded)
+{
+    li_engine *sender = open_process();
+    li_engine *older = open_process();
+
+    restart();
+    on_topic(APP, "paid", "");
+    on_topic(older, "placed", "");
+    MUST(li_engine_free(older));
+    ck_assert_int_eq(publish_after_refresh(APP, "paid"), 1);
+    ck_assert_int_eq(publish_after_refresh(sender, "paid"), 0);
+    MUST(li_engine_prune(APP, &rig.err));
+    ck_assert_int_eq(publish_after_refresh(sender, "paid"), 1);
+    ck_assert_int_eq(publish_after_refresh(sender, "placed"), 0);
+    MUST(li_engine_free(sender));
+}
+END_TEST
+
+static void declare_schedule(const char *expression)
+{
+    li_engine *worker = open_process();
+
+    MUST(li_function_on_schedule(worker, "job", expression, &rig.err));
+    MUST(li_engine_free(worker));
+}
+
+/* The test's clock is hours ahead of the workers', so the second service finds a missed run. */
+START_TEST(test_a_running_service_resumes_a_schedule_after_a_rollback)
+{
+    declare_schedule("rate(2 hours)");
+    declare_schedule("rate(900 days)");
+    set_date((int64_t)time(NULL) * 1000 + 3 * HOUR_MS);
+    restart();
+    WAIT_UNTIL(li_engine_step(APP, NULL) == LI_OK && strstr(watched.log, "job-schedule-1 does not fire"));
+    await_runs(0);
+    declare_schedule("rate(2 hours)");
+    WAIT_UNTIL(li_engine_step(APP, NULL) == LI_OK && rig.n_runs == 1);
 }
 END_TEST
 
@@ -255,6 +335,9 @@ Suite *suite_postgres_wiring(void)
     tcase_add_loop_test(tcase, test_a_split_trigger_loses_no_event, 0, 2);
     tcase_add_test(tcase, test_a_start_of_0_7_cannot_delete_an_added_trigger);
     tcase_add_loop_test(tcase, test_a_restart_of_the_old_version_does_not_undo_a_rename, 0, 3);
+    tcase_add_test(tcase, test_an_old_process_fires_its_own_trigger_and_each_event_once);
+    tcase_add_test(tcase, test_a_prune_revives_the_triggers_that_an_old_version_has_superseded);
+    tcase_add_test(tcase, test_a_running_service_resumes_a_schedule_after_a_rollback);
     tcase_add_test(tcase, test_a_refused_consumer_leaves_no_function);
     suite_add_tcase(suite, tcase);
     return suite;

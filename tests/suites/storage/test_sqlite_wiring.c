@@ -98,6 +98,212 @@ START_TEST(test_undeclared_triggers_do_not_fire_and_keep_their_progress)
 }
 END_TEST
 
+/* Starts a program whose lines are the uploads of these buckets, which have one letter each. */
+static void start_with_buckets(const char *letters)
+{
+    restart();
+    for (; *letters; letters++) {
+        char bucket[] = { 'i', 'n', '-', *letters, '\0' };
+
+        MUST(li_function_on_upload(APP, "job", bucket, &rig.err));
+    }
+}
+
+static const char *firing_buckets(void)
+{
+    static char letters[5];
+    size_t n = 0;
+
+    for (char bucket[] = "in-a"; bucket[3] <= 'd'; bucket[3]++)
+        if (upload(APP, bucket) > 0)
+            letters[n++] = bucket[3];
+    letters[n] = '\0';
+    return letters;
+}
+
+static const struct {
+    const char *before, *after;
+    const char *in_sender;
+} edits[] = {
+    { "a", "b", "b" },     { "ab", "ac", "ac" }, { "ab", "cb", "bc" }, { "ab", "ba", "ab" },
+    { "ab", "cab", "abc" }, { "ab", "b", "b" },   { "ab", "bc", "bc" }, { "ab", "a", "ab" },
+};
+
+enum { N_EDITS = sizeof edits / sizeof *edits };
+
+/* Each edit is made by today's release, after 0.7, and by 0.8. */
+START_TEST(test_a_sender_fires_the_last_version_of_each_call)
+{
+    enum { TODAY, AFTER_0_7, BY_0_8 };
+    int release = _i / N_EDITS;
+    const char *after = edits[_i % N_EDITS].after;
+    const char *in_sender = edits[_i % N_EDITS].in_sender;
+
+    watched.is_0_7 = release == AFTER_0_7;
+    watched.is_0_8 = release == BY_0_8;
+    start_with_buckets(edits[_i % N_EDITS].before);
+    watched.is_0_7 = 0;
+    start_with_buckets(after);
+    watched.is_0_8 = 0;
+    if (release == BY_0_8)
+        start_with_buckets(after);
+    ck_assert_uint_eq(strlen(firing_buckets()), strlen(after));
+    restart();
+    ck_assert_str_eq(firing_buckets(), in_sender);
+    start_with_buckets(after);
+    ck_assert_int_eq(watched.n_writes, 0);
+}
+END_TEST
+
+START_TEST(test_a_superseded_schedule_makes_up_its_run_only_after_a_rollback)
+{
+    restart();
+    schedule("rate(2 hours)");
+    restart();
+    schedule("rate(9 days)");
+    rig_close();
+    step_clock(3 * HOUR_MS);
+    restart();
+    await_runs(0);
+    check_contains(watched.log, "an edit has superseded it");
+    restart();
+    schedule("rate(2 hours)");
+    restart();
+    await_runs(1);
+    check_contains(rig.event, "job-schedule-1\"");
+}
+END_TEST
+
+START_TEST(test_a_mark_outlasts_an_update_but_not_its_trigger)
+{
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+
+    start_with_buckets("a");
+    start_with_buckets("b");
+    restart();
+    spec.id = li_z("job-s3-1");
+    spec.options = li_z(BUCKET("in-c"));
+    MUST(li_trigger_update(APP, &spec, &rig.err));
+    ck_assert_str_eq(firing_buckets(), "b");
+    restart();
+    ck_assert_str_eq(firing_buckets(), "b");
+
+    watched.is_0_8 = 1;
+    MUST(li_engine_prune(APP, &rig.err));
+    step_clock(HOUR_MS);
+    start_with_buckets("a");
+    restart();
+    ck_assert_str_eq(firing_buckets(), "a");
+}
+END_TEST
+
+START_TEST(test_a_failed_rollback_changes_nothing)
+{
+    start_with_buckets("a");
+    start_with_buckets("b");
+    restart();
+    watched.fail_at = watched.n_writes + 1;
+    ck_assert_int_eq(li_function_on_upload(APP, "job", "in-a", NULL), LI_E_IO);
+    ck_assert_str_eq(firing_buckets(), "b");
+}
+END_TEST
+
+enum { BY_PRUNE, BY_START, BY_RUN, BY_STEP, BY_NEXT, N_ENDS };
+
+static void end_declarations(int how)
+{
+    li_invocation *none;
+
+    if (how == BY_PRUNE)
+        MUST(li_engine_prune(APP, &rig.err));
+    else if (how == BY_START)
+        MUST(li_engine_start(APP, 1, &rig.err));
+    else if (how == BY_RUN)
+        run_what_is_due();
+    else if (how == BY_STEP)
+        MUST(li_engine_step(APP, NULL));
+    else
+        MUST(li_next(APP, NULL, 0, 0, &none));
+}
+
+static void schedule_and_configure(void)
+{
+    li_event_config config = LI_EVENT_CONFIG_INIT;
+
+    config.max_retries = 7;
+    put_schedule("job", "weekly", "cron(0 0 ? * 1 2100)");
+    set_number(LI_OPTION_CONCURRENCY, 5);
+    MUST(li_function_configure(APP, "job", &config, &rig.err));
+    MUST(li_function_set_variable(APP, "job", "PLAN", "gold", &rig.err));
+}
+
+static void check_all_stay(int stay)
+{
+    li_event_config_info config = { .size = sizeof config };
+
+    li_event_config_get(APP, "job", LI_Z, NULL, 0, &config, NULL);
+    ck_assert_str_eq(trigger_ids(), stay ? "weekly " : "");
+    ck_assert_int_eq(describe("job").reserved_concurrency, stay ? 5 : LI_UNRESERVED);
+    ck_assert_int_eq(config.max_retries == 7, stay);
+    ck_assert_int_eq(strstr(attributes_of("job"), "gold") != NULL, stay);
+}
+
+static void restart_and_prune(void)
+{
+    MUST(li_engine_stop(APP, 60000, NULL, NULL));
+    restart();
+    MUST(li_engine_prune(APP, &rig.err));
+}
+
+/* In the second half, an earlier run has declared the same values. */
+START_TEST(test_a_call_at_run_time_is_no_declaration)
+{
+    restart();
+    if (_i >= N_ENDS)
+        schedule_and_configure();
+    restart();
+    end_declarations(_i % N_ENDS);
+    schedule_and_configure();
+    restart_and_prune();
+    check_all_stay(1);
+}
+END_TEST
+
+START_TEST(test_only_the_first_prune_declares_the_calls_before_it)
+{
+    restart();
+    end_declarations(_i);
+    schedule_and_configure();
+    MUST(li_engine_prune(APP, &rig.err));
+    check_all_stay(1);
+    restart_and_prune();
+    check_all_stay(_i == BY_PRUNE);
+}
+END_TEST
+
+START_TEST(test_a_prune_does_not_declare_a_kept_trigger)
+{
+    restart();
+    run_what_is_due();
+    put_schedule("job", "mine", "rate(7 days)");
+    MUST(put_upload("mine", BUCKET("films")));
+    MUST(li_trigger_update(APP, &(li_trigger_spec){ .size = sizeof(li_trigger_spec), .id = li_z("mine") }, &rig.err));
+    MUST(li_engine_prune(APP, &rig.err));
+    restart_and_prune();
+    ck_assert_str_eq(trigger_ids(), "mine ");
+}
+END_TEST
+
+START_TEST(test_a_send_does_not_end_the_declarations)
+{
+    restart();
+    MUST(li_invoke_event(APP, "job", LI_Z, "{}", LI_Z, NULL, NULL, &rig.err));
+    schedule_and_configure();
+    restart_and_prune();
+    check_all_stay(0);
+}
+END_TEST
+
 START_TEST(test_only_a_stale_trigger_gives_way)
 {
     watched.is_0_7 = _i;
@@ -290,18 +496,12 @@ END_TEST
 
 START_TEST(test_a_schedule_of_the_other_call_warns)
 {
-    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
-
-    spec.kind = li_z("schedule");
-    spec.id = spec.function = li_z("job");
-    spec.options = li_z("{\"expression\":\"rate(2 hours)\"}");
-    spec.flags = LI_TRIGGER_DECLARED;
     for (int start = 0; start < 2; start++) {
         restart();
         if (start == _i)
             schedule("rate(2 hours)");
         else
-            MUST(li_trigger_put(APP, &spec, NULL, &rig.err));
+            put_schedule("job", "job", "rate(2 hours)");
     }
     pass_time(3 * HOUR_MS);
     await_runs(2);
@@ -387,6 +587,14 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_loop_test(tcase, test_an_edited_program_equals_a_new_one, 0, 4);
     tcase_add_loop_test(tcase, test_a_second_schedule_keeps_its_id_and_its_missed_run, 0, 2);
     tcase_add_loop_test(tcase, test_undeclared_triggers_do_not_fire_and_keep_their_progress, 0, 2);
+    tcase_add_loop_test(tcase, test_a_sender_fires_the_last_version_of_each_call, 0, 3 * N_EDITS);
+    tcase_add_test(tcase, test_a_superseded_schedule_makes_up_its_run_only_after_a_rollback);
+    tcase_add_test(tcase, test_a_mark_outlasts_an_update_but_not_its_trigger);
+    tcase_add_test(tcase, test_a_failed_rollback_changes_nothing);
+    tcase_add_loop_test(tcase, test_a_call_at_run_time_is_no_declaration, 0, 2 * N_ENDS);
+    tcase_add_loop_test(tcase, test_only_the_first_prune_declares_the_calls_before_it, 0, N_ENDS);
+    tcase_add_test(tcase, test_a_prune_does_not_declare_a_kept_trigger);
+    tcase_add_test(tcase, test_a_send_does_not_end_the_declarations);
     tcase_add_loop_test(tcase, test_only_a_stale_trigger_gives_way, 0, 2);
     tcase_add_test(tcase, test_a_refused_call_changes_nothing);
     tcase_add_test(tcase, test_the_wiring_of_0_7_is_pruned_only_after_a_run_has_declared_it);
