@@ -349,15 +349,21 @@ static li_status load_locked(lii_triggers *r)
     return status;
 }
 
-/* Of kinds that were not known when the store was read. */
+/* Reads the rows of kinds that were unknown at the last reading. Each short call comes here, so it does nothing if there are none. */
 li_status lii_triggers_reload(lii_triggers *r)
 {
     li_status status = LI_OK;
+    size_t n_kinds;
 
+    pthread_mutex_lock(&r->locked.lock);
+    n_kinds = r->locked.n_kinds;
+    pthread_mutex_unlock(&r->locked.lock);
     pthread_mutex_lock(&r->changing);
     pthread_mutex_lock(&r->loading);
-    if (atomic_load(&r->is_loaded))
+    if (atomic_load(&r->is_loaded) && n_kinds > r->n_kinds_read)
         status = load_locked(r);
+    if (status == LI_OK && n_kinds > r->n_kinds_read)
+        r->n_kinds_read = n_kinds;
     pthread_mutex_unlock(&r->loading);
     pthread_mutex_unlock(&r->changing);
     return status;

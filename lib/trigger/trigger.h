@@ -199,6 +199,7 @@ struct lii_triggers {
     pthread_t restorer;          /* makes triggers of stored rows while is_restoring is 1 */
     atomic_int is_restoring;
     atomic_int is_loaded;
+    size_t n_kinds_read;         /* loading; lii_triggers_reload has nothing to do for so many kinds */
     int are_routes_open;         /* see li_private_routes_open */
     atomic_ullong n_changes;     /* grows under locked.lock whenever the set of triggers changes */
     int (*_Atomic role_allows)(const li_trigger *t); /* the part's; NULL: it is not there */

@@ -11,7 +11,7 @@
 static struct {
     void (*open_storage)(li_engine_options *options);
     li_store_ops real, ops;
-    atomic_int n_writes, n_removals;
+    atomic_int n_writes, n_removals, n_listings;
     int kill_at, fail_at; /* the number of a write; 0: none */
     int is_0_7;           /* no origin and no mark is stored */
     int is_0_8;           /* no mark is stored or removed */
@@ -73,6 +73,12 @@ static inline li_status watch_write(void *self, const li_store_change *changes, 
     return watched.real.write(self, changes, n, err);
 }
 
+static inline li_status watch_each(void *self, li_slice table, int32_t (*each)(void *, li_slice, li_slice), void *user)
+{
+    watched.n_listings++;
+    return watched.real.each(self, table, each, user);
+}
+
 static inline void watch_log(void *self, int32_t level, const char *text, size_t len)
 {
     size_t at;
@@ -93,6 +99,7 @@ static inline void open_watched(li_engine_options *options)
     if (!watched.real.write) {
         watched.real = watched.ops = *options->store.ops;
         watched.ops.write = watch_write;
+        watched.ops.each = watch_each;
     }
     options->store.ops = &watched.ops;
     options->logger = &logger;

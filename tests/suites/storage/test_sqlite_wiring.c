@@ -125,7 +125,7 @@ static const struct {
     const char *before, *after;
     const char *in_sender;
 } edits[] = {
-    { "a", "b", "b" },     { "ab", "ac", "ac" }, { "ab", "cb", "bc" }, { "ab", "ba", "ab" },
+    { "a", "b", "b" },      { "ab", "ac", "ac" }, { "ab", "cb", "bc" }, { "ab", "ba", "ab" },
     { "ab", "cab", "abc" }, { "ab", "b", "b" },   { "ab", "bc", "bc" }, { "ab", "a", "ab" },
 };
 
@@ -317,6 +317,16 @@ START_TEST(test_only_a_stale_trigger_gives_way)
     ck_assert_int_eq(li_function_on_upload(APP, "job", "photos", NULL), LI_E_INVALID);
     ck_assert_int_eq(li_function_on_upload(APP, "job", "films", NULL), LI_E_INVALID);
     ck_assert_str_eq(trigger_ids(), "operator scripted-s3-1 ");
+}
+END_TEST
+
+START_TEST(test_only_the_first_call_reads_all_triggers)
+{
+    restart();
+    schedule("rate(2 hours)");
+    watched.n_listings = 0;
+    schedule("rate(9 days)");
+    ck_assert_int_eq(watched.n_listings, 0);
 }
 END_TEST
 
@@ -596,6 +606,7 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_test(tcase, test_a_prune_does_not_declare_a_kept_trigger);
     tcase_add_test(tcase, test_a_send_does_not_end_the_declarations);
     tcase_add_loop_test(tcase, test_only_a_stale_trigger_gives_way, 0, 2);
+    tcase_add_test(tcase, test_only_the_first_call_reads_all_triggers);
     tcase_add_test(tcase, test_a_refused_call_changes_nothing);
     tcase_add_test(tcase, test_the_wiring_of_0_7_is_pruned_only_after_a_run_has_declared_it);
     tcase_add_test(tcase, test_a_prune_keeps_what_operators_and_long_calls_have_set);
