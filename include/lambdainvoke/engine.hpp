@@ -287,7 +287,8 @@ class engine
     }
 
     /* Limits how many of a function's events run at once, in all processes together. The limit is stored, and stays
-     * until you pass lambdainvoke::unlimited, or prune in a run that has not set it. */
+     * until you pass lambdainvoke::unlimited. If it is set before prune, start and run, it is a declaration, which a
+     * prune removes in a run that has not set it. */
     void limit(std::string_view name, int64_t at_once)
     {
         if (at_once < 1) /* a reserved concurrency of 0 would make the events fail */
@@ -324,9 +325,10 @@ class engine
         internal::checked(li_function_resume, get(), target.data(), target.size());
     }
 
-    /* Creates or changes a recurring job, such as "rate(5 minutes)" or "cron(0 3 * * ? *)". Call it at each start. The
-     * schedule is stored, and stays until unschedule or prune removes it. The handler gets the options' payload; for
-     * AWS's scheduled event, use function_handle::on_schedule. */
+    /* Creates or changes a recurring job, such as "rate(5 minutes)" or "cron(0 3 * * ? *)". The schedule is stored until
+     * unschedule removes it. A call before prune, start and run is a declaration: repeat it at each start, or a prune
+     * removes the schedule. The handler gets the options' payload; for AWS's scheduled event, use
+     * function_handle::on_schedule. */
     void schedule(std::string_view name, std::string_view expression, const schedule_options &options = {})
     {
         const std::string_view id = options.id_ ? std::string_view(*options.id_) : name;

@@ -159,7 +159,8 @@ class schedule_options
         id_ = std::move(name);
         return *this;
     }
-    /* For a schedule that is not declared at each start, such as a customer's: engine::prune leaves it alone. */
+    /* Makes engine::prune leave the schedule alone. A customer's schedule needs this in a process that only sends, and
+     * so never calls prune, start or run. */
     schedule_options &keep() noexcept
     {
         is_kept_ = true;

@@ -22,7 +22,8 @@ extern "C" {
  * Spec: TRG-20, 194, 195, 198. */
 enum { LI_TRIGGER_BY_FORM = 1 };
 
-/* A flag for li_trigger_put: the program makes this call at each start, so li_engine_prune removes the trigger in a run that has not. Since 0.8. */
+/* A flag for li_trigger_put: the program makes this call at each start, so li_engine_prune removes the trigger in a run that has not.
+ * A put at run time, after the engine's first start, step, li_next or prune, is no declaration, and its trigger stays. Since 0.8. */
 enum { LI_TRIGGER_DECLARED = 2 };
 
 typedef struct li_trigger_spec {

@@ -3,7 +3,8 @@
  * These calls are short forms of those in function.h, local_queue.h, trigger.h and mapping.h, and have their errors too.
  * All strings end in NUL, and are copied. A name that does not exist gives LI_E_NOT_FOUND, with the names that do. Any
  * thread may call them. With a persistent store, they are declarations: make them at each start, and use
- * li_engine_prune to remove those that the program no longer makes. */
+ * li_engine_prune to remove those that the program no longer makes. A variable or a setting that is set at run time is
+ * no declaration. Run time begins with the engine's first start, step, li_next or prune. */
 #ifndef LAMBDAINVOKE_WIRING_H
 #define LAMBDAINVOKE_WIRING_H
 
@@ -82,9 +83,10 @@ LI_API li_status li_function_on_stream(li_engine *engine, const char *function, 
 /* Give a function a trigger of any kind in lambdainvoke-triggers(7). This calls li_services_add. The trigger's ID is
  * FUNCTION-KIND-N, where N counts these calls from 1. After an edit, the stored ID may have a higher number.
  *
- * A stored trigger with the same function, kind and options keeps its ID and its progress. From the first call for a
- * function and a kind, those that other runs have declared do not fire in this process until it declares them too. The
- * call replaces such an undeclared trigger of any function if the two conflict.
+ * A stored trigger with the same function, kind and options keeps its ID and its progress. The Nth call supersedes the
+ * trigger of an earlier run's Nth call, which then fires only in the processes that have declared it. From the first
+ * call for a function and a kind, this process fires none of their triggers from earlier runs until it declares them
+ * too. The call replaces an undeclared trigger of any function if the two conflict.
  *   options  a JSON object. For "s3", the events are s3:ObjectCreated:* unless it names others
  * Since 0.7. */
 LI_API li_status li_function_on(li_engine *engine, const char *function, const char *kind, const char *options,
@@ -104,7 +106,8 @@ LI_API li_status li_function_on_http(li_engine *engine, const char *function, co
  * program that declares all of the database's wiring.
  *
  * Functions, queues, streams and topics stay, with their jobs and messages. So do pauses, and whatever other calls or
- * an operator have created or set. The guide changing-a-program.md has the rules.
+ * an operator have created or set, and the schedules and settings that any run has made at run time. An engine's first
+ * prune counts all calls before it as declarations. The guide changing-a-program.md has the rules.
  * Errors: those of the store; LI_E_NOMEM. Some removals may have been made then, and the next call makes the rest.
  * Since 0.8. */
 LI_API li_status li_engine_prune(li_engine *engine, li_error *err);
