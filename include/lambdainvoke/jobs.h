@@ -31,7 +31,7 @@
 extern "C" {
 #endif
 
-#define LI_JOBS_TIMEOUT_MS 3600000u /* the timeout of li_jobs_register: one hour */
+#define LI_JOBS_TIMEOUT_MS 3600000u /* a job's default timeout: one hour */
 
 /* Open or create a job queue. It runs nothing until you start it or drive it.
  *   engine   out: owned by the caller, li_engine_free
@@ -46,8 +46,8 @@ extern "C" {
 LI_API li_status li_jobs_open(li_engine **engine, const li_part *part, const char *where, const li_logger *logger,
                               const li_engine_options *options, li_error *err);
 
-/* Register the handler of a kind of job, with the timeout LI_JOBS_TIMEOUT_MS. Call it at each start. For other settings,
- * call li_function_register instead, and set timeout_ms, whose default is Lambda's three seconds.
+/* Register the handler of a kind of job, with the timeout LI_JOBS_TIMEOUT_MS. Call it at each start. In a job queue,
+ * li_function_add does the same. li_function_register takes more settings, but its default timeout is 3 seconds.
  *   name  1 to 64 characters of a-z, A-Z, 0-9, - and _
  *   user  passed to the handler
  * Errors: those of li_function_register. Threads: any. Since 0.5. */

@@ -18,16 +18,20 @@
 extern "C" {
 #endif
 
-/* Register a handler, and give its function Lambda's default settings. A template's function keeps its settings instead.
- * Its logical ID works as the name here. Outside a test, an ID that differs from the FunctionName also creates a second
- * function for li_invoke. A test that has loaded a template refuses new names. Since 0.7. */
+/* Register a handler, and give its function the engine's default settings. The timeout is an hour in a job queue whose
+ * limits.timeout_max_ms allows that, and otherwise Lambda's 3 seconds.
+ *
+ * A template's function keeps its settings instead. Its logical ID works as the name here. Outside a test, an ID that
+ * differs from the FunctionName also creates a second function for li_invoke. A test that has loaded a template refuses
+ * new names. Since 0.7. */
 LI_API li_status li_function_add(li_engine *engine, const char *name, li_handler handler, void *user, li_error *err);
 
 /* Do the same for a handler that li_batch_each calls with each record of a batch. Since 0.7. */
 LI_API li_status li_function_add_records(li_engine *engine, const char *name, li_record_handler handler, void *user,
                                          li_error *err);
 
-/* Do the same with a spec. A template's function takes only its handler, init, fini, user and release. Since 0.7. */
+/* Do the same with a spec, whose timeout is 3 seconds unless you set it, also in a job queue. A template's function takes
+ * only its handler, init, fini, user and release. Since 0.7. */
 LI_API li_status li_function_add_with(li_engine *engine, const li_function_spec *spec, li_error *err);
 
 /* Set an environment variable of a function's $LATEST, for li_invocation_get_variable. Do not change the function on

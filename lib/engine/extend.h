@@ -386,6 +386,7 @@ typedef struct lii_stored {
 li_status lii_engine_new(li_engine **engine, const li_engine_options *options, const lii_stored *stored, li_error *err);
 void lii_backends_free(const li_engine_options *options); /* those that an engine would have taken */
 li_status lii_engine_set_job_defaults(li_engine *engine, li_error *err);
+int lii_engine_gives_job_timeout(const li_engine *engine); /* it has those defaults, and its limits still allow LI_JOBS_TIMEOUT_MS */
 
 /* The test kit of an engine (lib/kit). enter precedes each handler and init, and leave follows it. If enter returns 0, the attempt fails
  * without either. */

@@ -1,7 +1,7 @@
 /* job_defaults.c - the settings that make an engine a job queue, for li_jobs_open and the test kit. */
 #include <lambdainvoke/jobs.h>
 
-#include "engine/extend.h"
+#include "engine/base/state.h"
 
 /* jobs.h explains these. */
 static const struct {
@@ -33,5 +33,11 @@ li_status lii_engine_set_job_defaults(li_engine *engine, li_error *err)
         if (status != LI_OK)
             return status;
     }
+    engine->has_job_defaults = 1;
     return LI_OK;
+}
+
+int lii_engine_gives_job_timeout(const li_engine *engine)
+{
+    return engine->has_job_defaults && LII_CONFIG(engine, timeout_max_ms) >= LI_JOBS_TIMEOUT_MS;
 }

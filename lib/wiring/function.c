@@ -1,4 +1,5 @@
 /* function.c - the calls of lambdainvoke/wiring.h that give a function its handler and its settings. */
+#include <lambdainvoke/jobs.h>
 #include <stdlib.h>
 
 #include "base/format/variables.h"
@@ -76,11 +77,20 @@ li_status li_function_add_with(li_engine *engine, const li_function_spec *given,
     return add_with_twin(engine, declared.name, name, &spec, err);
 }
 
-li_status li_function_add(li_engine *engine, const char *name, li_handler handler, void *user, li_error *err)
+static li_function_spec default_function_spec(const li_engine *engine, const char *name)
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
 
     spec.name = li_z(name);
+    if (engine && lii_engine_gives_job_timeout(engine))
+        spec.timeout_ms = LI_JOBS_TIMEOUT_MS;
+    return spec;
+}
+
+li_status li_function_add(li_engine *engine, const char *name, li_handler handler, void *user, li_error *err)
+{
+    li_function_spec spec = default_function_spec(engine, name);
+
     spec.handler = handler;
     spec.user = user;
     return li_function_add_with(engine, &spec, err);
@@ -110,7 +120,7 @@ static void record_binding_free(void *user)
 li_status li_function_add_records(li_engine *engine, const char *name, li_record_handler handler, void *user,
                                   li_error *err)
 {
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+    li_function_spec spec = default_function_spec(engine, name);
     record_binding *binding;
 
     if (!engine || !handler)
@@ -119,7 +129,6 @@ li_status li_function_add_records(li_engine *engine, const char *name, li_record
     if (!binding)
         return lii_no_memory(err, "a function");
     *binding = (record_binding){ handler, user, lii_engine_allocator(engine) };
-    spec.name = li_z(name);
     spec.handler = run_records;
     spec.user = binding;
     spec.release = record_binding_free;

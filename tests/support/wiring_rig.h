@@ -115,6 +115,16 @@ static inline void wiring_set_up(void (*open_storage)(li_engine_options *options
     rig_set_up(NULL);
 }
 
+/* Unlike li_function_add, this gives Lambda's timeout in a job queue too. */
+static inline void add_brief_function(li_engine *engine, const char *name)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    spec.name = li_z(name);
+    spec.handler = note_run;
+    MUST(li_function_add_with(engine, &spec, &rig.err));
+}
+
 static inline void open_app(void)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
@@ -123,7 +133,7 @@ static inline void open_app(void)
     if (!watched.is_in_memory)
         open_watched(&options);
     MUST(li_jobs_open(&APP, NULL, NULL, NULL, &options, &rig.err));
-    MUST(li_function_add(APP, "job", note_run, NULL, &rig.err));
+    add_brief_function(APP, "job");
     MUST(li_function_add(APP, "scripted", scripted, &rig.w.script, &rig.err));
 }
 

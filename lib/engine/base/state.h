@@ -116,6 +116,7 @@ struct li_engine {
     li_allocator inner;          /* as given */
     int32_t owns_clock;
     int32_t is_virtual;
+    int32_t has_job_defaults;    /* job_defaults.c, before the first function is added */
     int32_t awaits_code;         /* li_private_engine_await_code */
     li_zones *zones;             /* may be NULL */
     li_queue_ops queue_ops;

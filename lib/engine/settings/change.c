@@ -29,24 +29,16 @@ static int has_job_timeout(const lii_code *code)
     return code->timeout_ms == LI_JOBS_TIMEOUT_MS && !(code->flags & LI_FUNCTION_MANAGED);
 }
 
-/* A run that is longer than a queue hides its messages ends with receipts of no use, and they come again for ever (ESM-39). */
-/* The defaults of a job and of a queue work together, because a mapping hides a batch for as long as its function may run
- * (ESM-82). On AWS, only functions on Managed Instances can have such a timeout, so they keep AWS's error. */
-static int are_both_defaults(uint64_t hidden_ms, const lii_code *code)
-{
-    enum { DEFAULT_VISIBILITY_MS = 30000 };
-
-    return hidden_ms == DEFAULT_VISIBILITY_MS && has_job_timeout(code);
-}
-
+/* As on AWS, a function's timeout must not exceed its queue's visibility timeout (ESM-39). A job's default may, because a mapping
+ * hides a batch for as long as its function may run (ESM-82). On AWS, only functions on Managed Instances can have such a timeout,
+ * so they keep AWS's error. */
 li_status lii_hidden_check(uint64_t hidden_ms, const lii_code *code, li_error *err)
 {
-    if (code->timeout_ms <= hidden_ms || are_both_defaults(hidden_ms, code))
+    if (code->timeout_ms <= hidden_ms || has_job_timeout(code))
         return LI_OK;
     return lii_error(err, LI_E_INVALID, LI_DETAIL_QUEUE_VISIBILITY, "timeout_ms",
-                     "Queue visibility timeout: %.10g seconds is less than Function timeout: %.10g seconds%s", (double)hidden_ms / 1e3,
-                     code->timeout_ms / 1e3,
-                     has_job_timeout(code) ? ", which is a job's default; first give the function a shorter timeout" : "");
+                     "Queue visibility timeout: %.10g seconds is less than Function timeout: %.10g seconds", (double)hidden_ms / 1e3,
+                     code->timeout_ms / 1e3);
 }
 
 li_status lii_function_set_hidden(li_engine *engine, const char *name, uint64_t hidden_ms, li_error *err)

@@ -240,8 +240,7 @@ static void errors_of_a_queue_name_their_remedy()
     test app;
     auto read = app.use_job_defaults().function("read", each_record(take));
     const auto inbox = app.add_queue("inbox", queue_options().visibility(180s));
-    assert(has(error_of([&] { read.on_queue(inbox); }), "a shorter timeout"));
-    read.timeout(180s).concurrency(0).on_queue(inbox);
+    read.concurrency(0).on_queue(inbox);
     inbox.send("good");
     assert(has(error_of([&] { app.settle(); }), "its concurrency is 0"));
 }

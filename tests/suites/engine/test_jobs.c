@@ -72,20 +72,54 @@ START_TEST(test_jitter_spreads_the_retries_of_events_that_failed_together)
 }
 END_TEST
 
-START_TEST(test_the_default_timeout_of_jobs_fits_a_default_queue)
+START_TEST(test_the_default_timeout_of_jobs_fits_any_queue)
 {
+    li_local_queue_options orders = LI_LOCAL_QUEUE_OPTIONS_INIT;
+
+    orders.name = li_z("orders");
+    orders.visibility_timeout_ms = _i == 0 ? 30000 : 10000;
     ck_assert_int_eq(li_config_set(w.engine, "limits.timeout_max_ms", LI_JOBS_TIMEOUT_MS, &why), LI_OK);
     ck_assert_int_eq(li_jobs_register(w.engine, "ship", scripted, &w.script, &why), LI_OK);
-    ck_assert_int_eq(li_local_queue_add(w.engine, "orders", NULL, 0, &why), LI_OK);
+    ck_assert_int_eq(li_local_queue_add_with(w.engine, &orders, &why), LI_OK);
     ck_assert_int_eq(li_function_on_queue(w.engine, "ship", "orders", NULL, &why), LI_OK);
     ck_assert_int_eq(li_jobs_register(w.engine, "ship", scripted, &w.script, &why), LI_OK);
     w.script.takes_ms = 600000;
     w.script.fail_times = 1;
     ck_assert_int_eq(li_message_send(w.engine, "orders", "text", &why), LI_OK);
-    advance_s(&w, 629);
+    advance_s(&w, _i == 0 ? 629 : 609);
     ck_assert_int_eq(w.script.runs, 1);
     advance_s(&w, 700);
     ck_assert_int_eq(w.script.runs, 2);
+}
+END_TEST
+
+static int32_t accept_record(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    (void)invocation;
+    (void)record;
+    (void)user;
+    return LI_DONE;
+}
+
+START_TEST(test_the_short_calls_give_the_engines_default_timeout)
+{
+    enum { JOB_QUEUE, WITH_LOW_LIMIT, PLAIN };
+    li_function_info info = { .size = sizeof info };
+    li_engine *engine;
+
+    if (_i == PLAIN)
+        ck_assert_int_eq(li_engine_new(&engine, NULL, &why), LI_OK);
+    else
+        ck_assert_int_eq(li_jobs_open(&engine, NULL, NULL, NULL, NULL, &why), LI_OK);
+    if (_i != JOB_QUEUE)
+        ck_assert_int_eq(li_config_set(engine, "limits.timeout_max_ms", _i == PLAIN ? 86400000 : 60000, &why), LI_OK);
+    ck_assert_int_eq(li_function_add(engine, "mail", scripted, &w.script, &why), LI_OK);
+    ck_assert_int_eq(li_function_add_records(engine, "ship", accept_record, NULL, &why), LI_OK);
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(li_function_describe(engine, i ? "mail" : "ship", LI_Z, NULL, 0, &info, &why), LI_OK);
+        ck_assert_uint_eq(info.timeout_ms, _i == JOB_QUEUE ? LI_JOBS_TIMEOUT_MS : 3000);
+    }
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
 }
 END_TEST
 
@@ -472,7 +506,8 @@ Suite *suite_jobs(void)
     tcase_add_test(tcase, test_an_attempt_that_has_lost_its_lease_reads_no_tail_and_stores_no_failure);
     tcase_add_test(tcase, test_expired_and_delivered_events_are_listed_but_not_cancelled_ones);
     tcase_add_test(tcase, test_a_failed_event_that_cannot_be_stored_stays_in_the_queue);
-    tcase_add_test(tcase, test_the_default_timeout_of_jobs_fits_a_default_queue);
+    tcase_add_loop_test(tcase, test_the_default_timeout_of_jobs_fits_any_queue, 0, 2);
+    tcase_add_loop_test(tcase, test_the_short_calls_give_the_engines_default_timeout, 0, 3);
     suite_add_tcase(suite, tcase);
     return suite;
 }

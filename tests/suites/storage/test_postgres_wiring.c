@@ -38,7 +38,7 @@ static li_engine *open_process(void)
     li_engine *engine;
 
     MUST(li_jobs_open(&engine, li_part_postgres(), pg_uri(&server, ""), NULL, NULL, &rig.err));
-    MUST(li_function_add(engine, "job", note_run, NULL, &rig.err));
+    add_brief_function(engine, "job");
     MUST(li_local_queue_add(engine, "orders", NULL, 0, &rig.err));
     return engine;
 }
