@@ -84,7 +84,7 @@ static int loop(application *app)
             read_orders(app);
         if (app->n_asked)
             answer(app);
-        if (li_engine_run_until_idle(app->engine, NULL) != LI_OK)
+        if (li_engine_step(app->engine, NULL) != LI_OK)
             return -1;
     }
     return li_engine_run_until_idle(app->engine, NULL) == LI_OK ? 0 : -1;

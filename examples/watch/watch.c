@@ -157,7 +157,7 @@ static void serve(li_engine *engine, bucket *b, int fd, int n_wanted)
             return;
         if (fds[0].revents)
             read_changes(engine, b, fd);
-        li_engine_run_until_idle(engine, NULL);
+        li_engine_step(engine, NULL);
     }
 }
 

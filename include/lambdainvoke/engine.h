@@ -136,8 +136,11 @@ LI_API li_status li_engine_close(li_engine *engine, uint64_t grace_ms, li_interr
 /* Returns 1 while the engine is being stopped or drained, and otherwise 0. A long handler can check it and end early. Threads: any. Since 0.5. */
 LI_API int32_t li_engine_is_stopping(const li_engine *engine);
 
-/* Driven mode. step runs the earliest thing that is due, if any; *n_done (may be NULL) is 1 if something ran, else 0.
- * run_until_idle steps until nothing is due now; *n_done is the count. Neither moves a virtual clock nor sleeps.
+/* Run due work on this thread, in an engine without workers. Neither call moves a virtual clock or waits for later work.
+ *
+ * li_engine_step runs one timer, which starts at most 32 events. An event loop takes one step each time li_engine_fd is readable.
+ * li_engine_run_until_idle steps until nothing is due. It has no bound, so it suits tests and batch programs, but starves an event loop.
+ *   n_done  receives the number of steps that ran something; may be NULL
  * Errors: LI_E_MISUSE from inside a handler or callback; LI_E_STATE the engine has threads.
  * Threads: one at a time. Since 0.1. */
 LI_API li_status li_engine_step(li_engine *engine, uint64_t *n_done);
@@ -149,9 +152,10 @@ LI_API li_status li_engine_run_until_idle(li_engine *engine, uint64_t *n_done);
  * Threads: any. Since 0.1. */
 LI_API uint64_t li_engine_next_deadline(li_engine *engine);
 
-/* One descriptor for poll(): readable when something was put, completed or came due (real clock) since the last step.
- * While anything waits, it also becomes readable every 5 seconds, so that the engine can compare its clocks.
- * It belongs to the engine; do not read it. On POSIX systems other than Linux, the first call starts a helper thread.
+/* Get a descriptor for your event loop. It becomes readable when work is due, and stays readable until li_engine_step has run all of that.
+ * An edge-triggered loop gets no second notice, so it must repeat the step in its next iteration until n_done is 0.
+ * While anything waits, the descriptor also becomes readable every 5 seconds, so that the engine can compare its clocks.
+ * It belongs to the engine, so do not read or close it. On POSIX systems other than Linux, the first call starts a helper thread.
  * Errors: a negative li_status instead of a descriptor; LI_E_NOTSUP on Windows and WebAssembly, where li_engine_next_deadline
  *         tells when to step.
  * Threads: any. Since 0.1. */

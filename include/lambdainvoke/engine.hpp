@@ -445,7 +445,7 @@ class engine
         return status == LI_OK;
     }
 
-    /* For an event loop of your own, instead of start(): call run() once, and then whenever fd() is readable. */
+    /* For an event loop of your own, instead of start(): call step() whenever this descriptor is readable. */
     int fd()
     {
         const int32_t descriptor = li_engine_fd(get());
@@ -453,18 +453,23 @@ class engine
             throw error(descriptor);
         return descriptor;
     }
+
+    /* Runs a bounded part of the due work on this thread (li_engine_step). Returns false if nothing was due. */
+    bool step()
+    {
+        const internal::lifetime::use in_use(life_.get());
+        uint64_t n_steps = 0;
+        check_driven(li_engine_step(get(), &n_steps), "step()");
+        return n_steps > 0;
+    }
+
+    /* Runs all due work on this thread. That has no bound, so an event loop calls step() instead. */
     void run()
     {
         const internal::lifetime::use in_use(life_.get());
         if (life_ && life_->advance_test)
             return advance({});
-        const li_status status = li_engine_run_until_idle(get(), nullptr);
-        if (status == LI_E_STATE)
-            throw error(status,
-                        "run() cannot be used while worker threads run the events; use either start() or run()");
-        if (status == LI_E_MISUSE)
-            throw error(status, "run() must not be called from a handler or a callback, or by two threads at once");
-        check(status);
+        check_driven(li_engine_run_until_idle(get(), nullptr), "run()");
     }
 
     /* Invokes synchronously and returns the response. Throws function_error if the handler fails. */
@@ -790,6 +795,16 @@ class engine
     void make(const li_engine_options &options)
     {
         internal::checked(li_engine_new, &life_->plain, &options);
+    }
+
+    static void check_driven(li_status status, const std::string &call)
+    {
+        if (status == LI_E_STATE)
+            throw error(status,
+                        call + " cannot be used while worker threads run the events; use either start() or " + call);
+        if (status == LI_E_MISUSE)
+            throw error(status, call + " must not be called from a handler or a callback, or by two threads at once");
+        check(status);
     }
 
     internal::shared_lifetime life_; /* null after a move */

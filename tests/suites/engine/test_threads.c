@@ -826,6 +826,29 @@ START_TEST(test_a_driven_engine_on_the_real_clock_is_woken_through_its_descripto
 }
 END_TEST
 
+START_TEST(test_the_descriptor_stays_readable_through_the_bounded_steps_of_a_backlog)
+{
+    enum { BACKLOG = 500, STEP_MOST = 32 };
+    struct pollfd ready = { -1, POLLIN, 0 };
+    atomic_int runs = 0;
+
+    add_function(engine, "count", count_runs, &runs);
+    add_function(engine, "other", count_runs, &runs);
+    if (_i == 0)
+        li_engine_fd(engine);
+    for (int i = 0; i < BACKLOG; i++)
+        ck_assert_int_eq(li_invoke_event(engine, i % 2 ? "count" : "other", LI_Z, "1", 1, NULL, NULL, NULL), LI_OK);
+    ready.fd = li_engine_fd(engine);
+    while (runs < BACKLOG) {
+        int before = runs;
+
+        ck_assert_msg(poll(&ready, 1, 0) == 1, "%d events are due, but the descriptor is not readable", BACKLOG - before);
+        ck_assert_int_eq(li_engine_step(engine, NULL), LI_OK);
+        ck_assert_int_le(runs - before, STEP_MOST);
+    }
+}
+END_TEST
+
 static void note_run(lii_timer *timer)
 {
     *(int *)timer->user = 1;
@@ -920,6 +943,7 @@ Suite *suite_threads(void)
     tcase_add_test(t, test_rel_50_two_updates_of_one_function_at_once_are_both_there);
     tcase_add_test(t, test_inv_301_a_reservation_of_a_function_that_goes_is_not_kept);
     tcase_add_test(t, test_a_driven_engine_on_the_real_clock_is_woken_through_its_descriptor);
+    tcase_add_loop_test(t, test_the_descriptor_stays_readable_through_the_bounded_steps_of_a_backlog, 0, 2);
     tcase_add_test(t, test_a_timer_that_expires_during_a_step_still_wakes_the_descriptor);
     tcase_add_test(t, test_another_thread_can_cancel_a_running_timer_of_a_driven_engine);
     suite_add_tcase(suite, t);
