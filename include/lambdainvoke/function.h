@@ -181,7 +181,8 @@ LI_API li_status li_function_annotate(li_engine *engine, const char *name, size_
 LI_API li_status li_function_get_annotations(li_engine *engine, const char *name, size_t name_len,
                                              void (*told)(void *user, const char *json, size_t len), void *user, li_error *err);
 
-/* Reserved concurrency: n >= 0, or LI_UNRESERVED to end it.
+/* Set a function's reserved concurrency to n >= 0, or remove it with LI_UNRESERVED. li_engine_prune keeps it, so a program declares its
+ * limit with li_function_set_option.
  *   name  name or unqualified ARN
  * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION qualified name, or the unreserved pool would fall under its minimum.
  * Threads: any. Spec: INV-302..304. Since 0.1. */

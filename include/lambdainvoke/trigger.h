@@ -113,7 +113,8 @@ LI_API size_t li_trigger_each_at(li_engine *engine, const char *place, size_t pl
 
 /* Report a source event. Each enabled trigger of the kind that matches it invokes its function. If the kind has LI_TRIGGER_ONE, only the
  * best match does. A refused invocation is not an error of this call, and does not affect other triggers. It is retried as the service
- * would retry it, and then counted in the trigger's failures.
+ * would retry it, and then counted in the trigger's failures. The call does not wait for the storage, and those retries are in memory, so a
+ * kill can lose the event. To acknowledge it only once it is stored, call li_trigger_publish.
  *   occurrence  the source event, as a JSON object; lambdainvoke-triggers(7) lists its members. The kinds s3, events and sns also accept
  *               the event that a function gets. s3 also accepts the notifications and test events of S3-compatible servers
  *   n_matched   receives the number of triggers that matched; may be NULL
@@ -263,7 +264,7 @@ typedef struct li_s3_occurrence {
     { sizeof(li_s3_occurrence), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u }
 LI_API li_status li_s3_occurrence_init(li_s3_occurrence *occurrence, size_t size);
 
-/* Report an S3 event, as li_trigger_occur does for the kind "s3". No object is stored.
+/* Report an S3 event, as li_trigger_occur does for the kind "s3". No object is stored. Unlike li_s3_upload, it does not wait for the storage.
  *   occurrence  borrowed for the call
  *   n_matched   receives the number of triggers that matched; may be NULL
  * Errors: LI_E_INVALID the bucket, the key or the event name is invalid; LI_E_FULL as li_trigger_occur; LI_E_NOMEM. Nothing was delivered then.
