@@ -95,7 +95,6 @@ int main(void)
     static const char lines[] = "{\"order\":1}\n{\"order\":2}\n{\"order\":3}\n";
     li_retry_aws_options retry = LI_RETRY_AWS_OPTIONS_INIT;
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_event_counts counts = LI_EVENT_COUNTS_INIT;
     application app;
     int pair[2], failed;
@@ -105,11 +104,8 @@ int main(void)
     if (socketpair(AF_UNIX, SOCK_STREAM, 0, pair) != 0 || write(pair[1], lines, sizeof lines - 1) != (ssize_t)sizeof lines - 1)
         return 1;
     app.orders = pair[0];
-    spec.name = li_z("charge");
-    spec.handler = charge;
-    spec.user = &app;
     if (li_retry_aws_new(&retry, &options.retry) != LI_OK || li_engine_new(&app.engine, &options, NULL) != LI_OK ||
-        li_function_register(app.engine, &spec, NULL, NULL) != LI_OK)
+        li_function_add(app.engine, "charge", charge, &app, NULL) != LI_OK)
         return 1;
     failed = loop(&app) != 0 || li_event_count(app.engine, &counts) != LI_OK || counts.succeeded != ORDERS;
     printf("%llu of %d orders are charged\n", (unsigned long long)counts.succeeded, app.n_ordered);

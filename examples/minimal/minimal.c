@@ -21,15 +21,11 @@ static int fail(li_engine *engine, const li_error *err)
 
 int main(void)
 {
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_invoke_result result = LI_INVOKE_RESULT_INIT;
     li_error err = LI_ERROR_INIT;
     li_engine *engine = NULL;
 
-    spec.name = li_z("greet");
-    spec.handler = greet;
-    spec.user = (void *)"greet";
-    if (li_engine_new(&engine, NULL, &err) != LI_OK || li_function_register(engine, &spec, NULL, &err) != LI_OK)
+    if (li_engine_new(&engine, NULL, &err) != LI_OK || li_function_add(engine, "greet", greet, (void *)"greet", &err) != LI_OK)
         return fail(engine, &err);
 
     /* This call waits for the response. */

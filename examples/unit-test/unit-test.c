@@ -38,23 +38,18 @@ static payment service;
 static void set_up(void)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
-    li_local_queue_options queue = LI_LOCAL_QUEUE_OPTIONS_INIT;
-    li_event_config config = LI_EVENT_CONFIG_INIT;
+    li_resource queue = LI_RESOURCE_INIT;
 
     memset(&service, 0, sizeof service);
     ck_assert_int_eq(li_clock_virtual_new(NULL, NULL, &the_clock), LI_OK);
     options.clock = the_clock;
     ck_assert_int_eq(li_engine_new(&engine, &options, NULL), LI_OK);
-    spec.name = li_z("charge");
-    spec.handler = charge;
-    spec.user = &service;
-    spec.timeout_ms = 10000;
-    ck_assert_int_eq(li_function_register(engine, &spec, NULL, NULL), LI_OK);
-    queue.name = li_z("failed-orders");
-    ck_assert_int_eq(li_local_queue_new(engine, &queue, &failed_orders, NULL), LI_OK);
-    config.on_failure = li_z("arn:aws:sqs:us-east-1:000000000000:failed-orders");
-    ck_assert_int_eq(li_event_config_put(engine, "charge", LI_Z, NULL, 0, &config, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_function_add(engine, "charge", charge, &service, NULL), LI_OK);
+    ck_assert_int_eq(li_function_set_option(engine, "charge", LI_OPTION_TIMEOUT_MS, 10000, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_local_queue_add(engine, "failed-orders", NULL, 0, NULL), LI_OK);
+    ck_assert_int_eq(li_resource_find(engine, LI_RESOURCE_QUEUE, "failed-orders", &queue, NULL), LI_OK);
+    ck_assert_int_eq(li_function_set_option(engine, "charge", LI_OPTION_ON_FAILURE, 0, queue.arn, NULL), LI_OK);
+    failed_orders = queue.queue;
 }
 
 static void tear_down(void)
