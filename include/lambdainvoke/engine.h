@@ -88,7 +88,7 @@ LI_API void li_engine_abandon(li_engine *engine);
  * its place to another meanwhile. The engine's threads block all signals but SIGSEGV, SIGBUS, SIGFPE and SIGILL, so that your own
  * handler of these runs for a crash in a function. A process that a function starts there inherits that: call pthread_sigmask or
  * posix_spawnattr_setsigmask first, or SIGTERM does not end it.
- * Errors: LI_E_INVALID n, or the clock is virtual or cannot wait; LI_E_STATE the engine is started, stopping or closed;
+ * Errors: LI_E_INVALID engine is NULL, n is out of range, or the clock is virtual or cannot wait; LI_E_STATE it is started, stopping or closed;
  *         LI_E_NOMEM threads cannot be made: none is left; LI_E_NOTSUP on WebAssembly. Threads: any. Spec: REL-49. Since 0.1. */
 LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err);
 

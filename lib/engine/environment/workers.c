@@ -338,6 +338,8 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
     li_status status = LI_OK;
     uint32_t i;
 
+    if (!engine)
+        return lii_is_null(err, "engine");
     if (lii_is_shut(engine))
         return lii_shut(engine, err);
     if (!LII_OS_HAS_THREADS)

@@ -472,6 +472,7 @@ START_TEST(test_rel_65_stop_before_start_start_twice_and_stop_twice_are_defined)
     li_error err = LI_ERROR_INIT;
 
     ck_assert_int_eq(li_engine_stop(engine, 0, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_start(NULL, 1, &err), LI_E_INVALID);
     ck_assert_int_eq(li_engine_start(engine, 0, &err), LI_E_INVALID);
     ck_assert_int_eq(li_engine_start(engine, 1025, &err), LI_E_INVALID);
     start(2);
