@@ -4,6 +4,7 @@
 #include <check.h>
 #include <lambdainvoke/project.h>
 
+/* The report is cut, because Check replaces a long message with "Message string too long". */
 #define OK(call) ck_assert_msg((call) == LI_OK, "%s\n%.3000s", err.text, li_test_report(app))
 
 static li_engine *app;
