@@ -379,17 +379,16 @@ def page_of(header, texts):
 
 # lambdainvoke(3) lists the pages in this order. Each row has a title, an introduction and the headers.
 FOR_APPLICATIONS = [
-    ("Read first", "These four pages are enough to invoke functions synchronously and asynchronously.", "engine function invoke event"),
-    ("Functions, queues, triggers and mappings by name", "", "wiring"),
-    ("Writing a handler", "", "invocation stream"),
+    ("Read first", "These six pages are enough for most programs.", "wiring invocation engine jobs consume test"),
+    ("Invoking, and all settings of a function", "", "invoke event function stream"),
     ("Retries, failed events and destinations", "", "control retry destination local_queue"),
-    ("Persistent storage", "", "jobs sqlite postgres part"),
-    ("Consuming a queue or a topic", "", "consume batch"),
+    ("Persistent storage", "", "sqlite postgres part"),
+    ("The records of a batch", "", "batch"),
     ("Durable functions", "", "durable"),
     ("Triggers and event source mappings", "",
      "trigger services schedule pattern permission mapping sources aws kafka schema amqp activemq mongo sample"),
     ("Versions, aliases and provisioned concurrency", "", "version"),
-    ("Testing", "", "test clock testing explore"),
+    ("Testing", "", "clock testing explore"),
     ("Errors, metrics and logs", "", "status journal history metrics log"),
     ("Running functions in child processes", "", "process"),
     ("Common types", "", "types"),
