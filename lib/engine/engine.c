@@ -519,14 +519,16 @@ LII_COLD int lii_engine_is_shared(const li_engine *engine)
     return (engine->queue_ops.caps & LI_QUEUE_SHARED) != 0;
 }
 
-int lii_engine_is_declaring(const li_engine *engine)
+lii_stage lii_engine_stage(const li_engine *engine)
 {
-    return !atomic_load(&engine->has_run) && !atomic_load(&engine->has_pruned) && !lii_inside(engine);
+    if (atomic_load(&engine->has_pruned))
+        return LII_STAGE_PRUNED;
+    return atomic_load(&engine->has_run) || lii_inside(engine) ? LII_STAGE_RUNNING : LII_STAGE_DECLARING;
 }
 
-int lii_engine_note_prune(li_engine *engine)
+void lii_engine_note_prune(li_engine *engine)
 {
-    return !atomic_exchange(&engine->has_pruned, 1);
+    atomic_store(&engine->has_pruned, 1);
 }
 
 static void take_apart(li_engine *engine)

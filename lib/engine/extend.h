@@ -26,9 +26,14 @@ void lii_engine_on_step(li_engine *engine, void (*changed)(li_engine *engine)); 
 void lii_engine_new_id(li_engine *engine, li_id *id);                    /* from the seeded generator; any thread */
 const struct lii_cluster *lii_engine_cluster(const li_engine *engine);   /* base/cluster.h; never NULL */
 int lii_engine_is_shared(const li_engine *engine);                       /* other engines may have the same queue and settings */
-/* Whether a schedule or a setting that this thread makes now is a declaration: the engine has neither run nor pruned, and this is no handler. */
-int lii_engine_is_declaring(const li_engine *engine);
-int lii_engine_note_prune(li_engine *engine);                            /* returns 1 for the engine's first prune */
+/* What a schedule or a setting is that this thread makes now. */
+typedef enum lii_stage {
+    LII_STAGE_DECLARING, /* a declaration */
+    LII_STAGE_RUNNING,   /* the engine has run, or this is a handler: it becomes a declaration only if a prune follows */
+    LII_STAGE_PRUNED     /* never a declaration, or a second prune would declare what customers have made */
+} lii_stage;
+lii_stage lii_engine_stage(const li_engine *engine);
+void lii_engine_note_prune(li_engine *engine);
 const atomic_llong *lii_engine_setting(li_engine *engine, const char *name);   /* for hot paths, instead of li_config_get; the name must exist */
 const li_codec *lii_engine_codec(const li_engine *engine);               /* may be NULL */
 li_zones *lii_engine_zones(const li_engine *engine);                     /* may be NULL */

@@ -30,6 +30,7 @@ typedef struct trigger_declaration {
     li_trigger_spec spec;
     lii_origin origin; /* for the row */
     int is_declared;   /* it is a short call, or a put with LI_TRIGGER_DECLARED, even if that comes at run time */
+    int is_late;       /* it is such a put in LII_STAGE_RUNNING */
     uint32_t checksum;
     lii_trigger_group *group; /* only for LII_ORIGIN_NUMBERED */
     char id[TRIGGER_ID_SIZE];
@@ -502,6 +503,7 @@ static void note_declaration_locked(const trigger_declaration *d, char *key)
     t->is_restored = 0;
     t->origin = d->origin;
     t->is_declared = d->is_declared;
+    t->is_late = d->is_late;
     memcpy(key, t->id, sizeof t->id);
     lii_free(r->allocator, lii_table_remove(&r->locked.declared_ids, key, strlen(key)));
     if (t->is_declared)
@@ -574,8 +576,12 @@ static li_status declare_trigger(li_engine *engine, const li_trigger_spec *spec,
         return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, "id",
                          "a trigger must have an ID to be created or replaced with put");
     d.is_declared = origin == LII_ORIGIN_NUMBERED || (d.spec.flags & LI_TRIGGER_DECLARED);
-    if ((d.spec.flags & LI_TRIGGER_DECLARED) && lii_engine_is_declaring(engine))
-        d.origin = LII_ORIGIN_NAMED;
+    if (d.spec.flags & LI_TRIGGER_DECLARED) {
+        lii_stage stage = lii_engine_stage(engine);
+
+        d.origin = stage == LII_STAGE_DECLARING ? LII_ORIGIN_NAMED : LII_ORIGIN_OTHER;
+        d.is_late = stage == LII_STAGE_RUNNING;
+    }
     status = lii_triggers_open(engine, &d.registry, err);
     if (status != LI_OK)
         return status;
@@ -638,19 +644,20 @@ static li_status declare_late_puts(lii_triggers *r, li_error *err)
         li_trigger *t = r->locked.list[i];
         li_status status;
 
-        if (!t->is_declared || t->origin != LII_ORIGIN_OTHER)
+        if (!t->is_late)
             continue;
         status = lii_trigger_store_origin(t, LII_ORIGIN_NAMED, err);
         if (status != LI_OK)
             return status;
         pthread_mutex_lock(&r->locked.lock);
         t->origin = LII_ORIGIN_NAMED;
+        t->is_late = 0;
         pthread_mutex_unlock(&r->locked.lock);
     }
     return LI_OK;
 }
 
-li_status lii_triggers_prune(li_engine *engine, int is_first, li_error *err)
+li_status lii_triggers_prune(li_engine *engine, li_error *err)
 {
     lii_triggers *r;
     li_status status = lii_triggers_open(engine, &r, err);
@@ -666,7 +673,7 @@ li_status lii_triggers_prune(li_engine *engine, int is_first, li_error *err)
         status = lii_no_memory(err, "triggers");
     }
     lii_swap_fini(&swap);
-    if (status == LI_OK && is_first)
+    if (status == LI_OK)
         status = declare_late_puts(r, err);
     pthread_mutex_unlock(&r->changing);
     return status;

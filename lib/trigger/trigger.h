@@ -81,6 +81,7 @@ struct li_trigger {
     int32_t is_restored;         /* changing; read from the store, and not put or updated since */
     int32_t is_direct;           /* kind->code->direct handles its events, and function may be empty */
     int32_t is_leaving;          /* changing; a swap (swap.h) is about to remove it */
+    int32_t is_late;             /* changing; this run has put it after its start, and its next prune makes that a declaration */
     lii_origin origin;           /* this and the next five change under both `changing` and the registry lock */
     int32_t is_declared;         /* a short call of this run, or a put with LI_TRIGGER_DECLARED, has set its ID */
     int32_t is_superseded;       /* its mark says that another version of its call is the current one (mark.h) */

@@ -158,14 +158,23 @@ static li_status set_with_claims(li_engine *engine, const lii_option *options, s
 
 /* ---- setting at run time */
 
+/* Remembers the checksum that the next prune is to claim; 0: none. Returns 0 if memory runs out. */
+static int note_late_value(li_engine *engine, const char *key, int64_t value)
+{
+    int64_t earlier = lii_names_count(engine, LII_COUNT_LATE_VALUES, key, 0);
+
+    return lii_names_count(engine, LII_COUNT_LATE_VALUES, key, value - earlier) == value;
+}
+
 static li_status drop_claim(li_engine *engine, const lii_option *option, li_error *err)
 {
+    int64_t late_value = lii_engine_stage(engine) == LII_STAGE_RUNNING ? lii_option_checksum(option) : 0;
     option_claim claim;
     li_status status = read_claim(engine, option, &claim, err);
 
     if (status == LI_OK && lii_names_count(engine, LII_COUNT_DECLARATIONS, claim.key.data, 1) == 0)
         status = lii_no_memory(err, "a setting");
-    if (status == LI_OK && lii_names_count(engine, LII_COUNT_LATE_SETTINGS, claim.key.data, 1) == 0)
+    if (status == LI_OK && !note_late_value(engine, claim.key.data, late_value))
         status = lii_no_memory(err, "a setting");
     if (status == LI_OK && claim.value != 0)
         status = write_claim(engine, &claim, 0, 0, err);
@@ -200,7 +209,7 @@ li_status lii_options_declare(li_engine *engine, const lii_option *options, size
     status = lii_settings_hold(engine, err);
     if (status != LI_OK)
         return status;
-    if (lii_engine_is_declaring(engine))
+    if (lii_engine_stage(engine) == LII_STAGE_DECLARING)
         status = set_with_claims(engine, options, n, config, err);
     else
         status = set_without_claims(engine, options, n, config, err);
@@ -313,13 +322,17 @@ static void collect_late_key(void *keys, const char *key)
     lii_buf_add(keys, key, strlen(key) + 1);
 }
 
-static li_status claim_current_value(li_engine *engine, const lii_option *option, li_error *err)
+/* An operator may have changed the setting since. */
+static li_status claim_late_value(li_engine *engine, const lii_option *option, li_error *err)
 {
     option_claim claim;
     li_status status = read_claim(engine, option, &claim, err);
+    int64_t value = status == LI_OK ? lii_names_count(engine, LII_COUNT_LATE_VALUES, claim.key.data, 0) : 0;
 
-    if (status == LI_OK && !claim_is_for(&claim, claim.current))
-        status = write_claim(engine, &claim, claim.current, 0, err);
+    if (value != 0 && value == claim.current)
+        status = write_claim(engine, &claim, value, 0, err);
+    if (status == LI_OK)
+        note_late_value(engine, claim.key.data, 0);
     lii_buf_fini(&claim.key);
     return status;
 }
@@ -330,8 +343,8 @@ li_status lii_options_declare_late(li_engine *engine, li_error *err)
     lii_buf keys;
 
     lii_buf_init(&keys, lii_engine_allocator(engine));
-    lii_names_each(engine, LII_COUNT_LATE_SETTINGS, collect_late_key, &keys);
-    status = for_each_option(engine, &keys, claim_current_value, err);
+    lii_names_each(engine, LII_COUNT_LATE_VALUES, collect_late_key, &keys);
+    status = for_each_option(engine, &keys, claim_late_value, err);
     lii_buf_fini(&keys);
     return status;
 }

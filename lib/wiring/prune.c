@@ -57,27 +57,25 @@ static void log_stranded_jobs(li_engine *engine)
                 why.text);
 }
 
-/* Mappings go before settings, because their queues limit a function's timeout. Only the first prune counts the calls
- * since the start as declarations, or a later one would do that to what customers have made meanwhile. */
+/* Mappings go before settings, because their queues limit a function's timeout. */
 li_status li_engine_prune(li_engine *engine, li_error *err)
 {
     li_status status = engine ? lii_engine_check_fork(engine, err) : lii_is_null(err, "engine");
-    int is_first;
 
     if (status != LI_OK || !lii_store_is_given(engine))
         return status;
-    is_first = lii_engine_note_prune(engine);
+    lii_engine_note_prune(engine);
     status = lii_settings_hold(engine, err);
     if (status != LI_OK)
         return status;
     status = load_all_triggers(engine, err);
     if (status == LI_OK)
-        status = lii_triggers_prune(engine, is_first, err);
+        status = lii_triggers_prune(engine, err);
     if (status == LI_OK)
         status = lii_mappings_prune(engine, err);
     if (status == LI_OK)
         status = lii_options_prune(engine, err);
-    if (status == LI_OK && is_first)
+    if (status == LI_OK)
         status = lii_options_declare_late(engine, err);
     li_settings_unlock(engine);
     if (status == LI_OK)

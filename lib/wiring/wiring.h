@@ -27,7 +27,7 @@ void lii_names_each(li_engine *engine, int32_t type, void (*each)(void *user, co
 /* Adds to the counter of this key, which begins at 0. Returns the sum, or 0 if memory runs out. */
 enum {
     LII_COUNT_DECLARATIONS = 8, /* by the keys of origin.c */
-    LII_COUNT_LATE_SETTINGS,    /* likewise: those of them that came at run time */
+    LII_COUNT_LATE_VALUES,      /* likewise: the checksum of a value that was set in LII_STAGE_RUNNING */
     LII_COUNT_RUNS,             /* of a test, by function */
     LII_COUNT_SLOW_RUNS,        /* likewise */
     LII_COUNT_NOTES             /* by the keys of advice.c */
@@ -61,7 +61,7 @@ li_status lii_options_declare(li_engine *engine, const lii_option *options, size
                               li_error *err);
 int lii_option_is_stale(li_engine *engine, const lii_option *option); /* a prune would reset it */
 li_status lii_options_prune(li_engine *engine, li_error *err);
-li_status lii_options_declare_late(li_engine *engine, li_error *err); /* stores the origin of those set at run time */
+li_status lii_options_declare_late(li_engine *engine, li_error *err); /* stores the origin of LII_COUNT_LATE_VALUES */
 
 /* ---- advice.c */
 void lii_advise_on_option(li_engine *engine, const lii_option *option);

@@ -445,7 +445,7 @@ static inline void lii_note_running(li_engine *engine, unsigned sign)
         engine->sharing.ops->start_polling(engine->sharing.self);
 }
 
-/* Ends the program's declarations (lii_engine_is_declaring). The steps inside a waiting call, such as a send, do not. */
+/* Ends the program's declarations (lii_engine_stage). The steps inside a waiting call, such as a send, do not. */
 static inline void lii_note_run(li_engine *engine)
 {
     atomic_store_explicit(&engine->has_run, 1, memory_order_relaxed);

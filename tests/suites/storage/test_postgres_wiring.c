@@ -50,6 +50,27 @@ START_TEST(test_an_edited_program_equals_a_new_one)
 }
 END_TEST
 
+START_TEST(test_a_prune_does_not_declare_what_another_process_has_kept)
+{
+    li_engine *other = open_process();
+    li_trigger_spec kept = LI_TRIGGER_SPEC_INIT;
+
+    restart();
+    put_schedule("job", "weekly", "rate(7 days)");
+    kept.kind = li_z("schedule");
+    kept.id = li_z("weekly");
+    kept.function = li_z("job");
+    kept.options = li_z("{\"expression\":\"rate(7 days)\"}");
+    MUST(li_trigger_put(other, &kept, NULL, &rig.err));
+    MUST(li_engine_free(other));
+    for (int start = 0; start < 2; start++) {
+        MUST(li_engine_prune(APP, &rig.err));
+        restart();
+    }
+    ck_assert_str_eq(trigger_ids(), "weekly ");
+}
+END_TEST
+
 START_TEST(test_a_running_process_loses_no_event_during_a_rollout)
 {
     li_engine *running = open_process();
@@ -329,6 +350,7 @@ Suite *suite_postgres_wiring(void)
     tcase_add_checked_fixture(tcase, set_up, rig_tear_down);
     tcase_set_timeout(tcase, 240);
     tcase_add_test(tcase, test_an_edited_program_equals_a_new_one);
+    tcase_add_test(tcase, test_a_prune_does_not_declare_what_another_process_has_kept);
     tcase_add_test(tcase, test_a_running_process_loses_no_event_during_a_rollout);
     tcase_add_test(tcase, test_processes_that_start_together_store_their_wiring_once);
     tcase_add_loop_test(tcase, test_a_consumer_outlives_that_of_another_process, 0, 3);

@@ -294,6 +294,32 @@ START_TEST(test_a_prune_does_not_declare_a_kept_trigger)
 }
 END_TEST
 
+START_TEST(test_a_prune_does_not_declare_an_operators_value)
+{
+    restart();
+    run_what_is_due();
+    set_number(LI_OPTION_CONCURRENCY, 5);
+    MUST(li_function_set_concurrency(APP, "job", LI_Z, 9, &rig.err));
+    MUST(li_engine_prune(APP, &rig.err));
+    restart_and_prune();
+    ck_assert_int_eq(describe("job").reserved_concurrency, 9);
+}
+END_TEST
+
+START_TEST(test_a_second_prune_finishes_the_declarations_of_a_failed_one)
+{
+    restart();
+    run_what_is_due();
+    schedule_and_configure();
+    watched.fail_at = watched.n_writes + 1 + _i;
+    ck_assert_int_eq(li_engine_prune(APP, NULL), LI_E_IO);
+    watched.fail_at = 0;
+    MUST(li_engine_prune(APP, &rig.err));
+    restart_and_prune();
+    check_all_stay(0);
+}
+END_TEST
+
 START_TEST(test_a_send_does_not_end_the_declarations)
 {
     restart();
@@ -604,6 +630,8 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_loop_test(tcase, test_a_call_at_run_time_is_no_declaration, 0, 2 * N_ENDS);
     tcase_add_loop_test(tcase, test_only_the_first_prune_declares_the_calls_before_it, 0, N_ENDS);
     tcase_add_test(tcase, test_a_prune_does_not_declare_a_kept_trigger);
+    tcase_add_test(tcase, test_a_prune_does_not_declare_an_operators_value);
+    tcase_add_loop_test(tcase, test_a_second_prune_finishes_the_declarations_of_a_failed_one, 0, 3);
     tcase_add_test(tcase, test_a_send_does_not_end_the_declarations);
     tcase_add_loop_test(tcase, test_only_a_stale_trigger_gives_way, 0, 2);
     tcase_add_test(tcase, test_only_the_first_call_reads_all_triggers);
