@@ -370,6 +370,7 @@ int lii_settings_is_applying(const li_engine *engine);
 int lii_settings_catch_up(li_engine *engine, int is_forced);
 /* li_settings_lock for the library's own changes. It refreshes only an engine that follows by itself. li_settings_unlock ends it. */
 li_status lii_settings_hold(li_engine *engine, li_error *err);
+int lii_settings_may_lag(const li_engine *engine); /* its store is shared, and lii_settings_hold leaves the refresh to the application */
 /* li_settings_watch turns that step off, because the application may hold a lock that its callback takes. This function, for our own tables, does not. */
 li_status lii_settings_watch(li_engine *engine, const char *table, li_settings_changed changed, void *user, li_error *err);
 /* li_function_describe without that step, for callers that hold a lock. */

@@ -349,7 +349,8 @@ static li_status load_locked(lii_triggers *r)
     return status;
 }
 
-/* Reads the rows of kinds that were unknown at the last reading. Each short call comes here, so it does nothing if there are none. */
+/* Reads the rows of kinds that were unknown at the last reading. Each short call comes here, so it does nothing if there are none.
+ * The exception is an engine that may be behind its store, whose call would otherwise store another process's trigger again. */
 li_status lii_triggers_reload(lii_triggers *r)
 {
     li_status status = LI_OK;
@@ -360,7 +361,7 @@ li_status lii_triggers_reload(lii_triggers *r)
     pthread_mutex_unlock(&r->locked.lock);
     pthread_mutex_lock(&r->changing);
     pthread_mutex_lock(&r->loading);
-    if (atomic_load(&r->is_loaded) && n_kinds > r->n_kinds_read)
+    if (atomic_load(&r->is_loaded) && (n_kinds > r->n_kinds_read || lii_settings_may_lag(r->engine)))
         status = load_locked(r);
     if (status == LI_OK && n_kinds > r->n_kinds_read)
         r->n_kinds_read = n_kinds;

@@ -261,11 +261,16 @@ li_status li_settings_lock(li_engine *engine, li_error *err)
     return lock_store(engine, li_settings_refresh, err);
 }
 
-static li_status refresh_unless_caller_does(li_engine *engine, li_error *err)
+int lii_settings_may_lag(const li_engine *engine)
 {
     int follows_by_itself = engine->catch_up && !atomic_load(&engine->sharing.has_caller_refreshed);
 
-    return follows_by_itself ? refresh_settings(engine, err) : LI_OK;
+    return engine->follower && !follows_by_itself;
+}
+
+static li_status refresh_unless_caller_does(li_engine *engine, li_error *err)
+{
+    return lii_settings_may_lag(engine) ? LI_OK : refresh_settings(engine, err);
 }
 
 li_status lii_settings_hold(li_engine *engine, li_error *err)

@@ -71,6 +71,22 @@ START_TEST(test_a_prune_does_not_declare_what_another_process_has_kept)
 }
 END_TEST
 
+START_TEST(test_a_replica_that_refreshes_by_hand_finds_the_stored_trigger)
+{
+    li_engine *replica = open_process();
+
+    MUST(li_function_on_upload(replica, "job", "first", &rig.err));
+    MUST(li_settings_refresh(replica, &rig.err));
+    restart();
+    MUST(li_function_on_upload(APP, "job", "first", &rig.err));
+    MUST(li_function_on_upload(APP, "job", "second", &rig.err));
+    MUST(li_function_on_upload(replica, "job", "second", &rig.err));
+    MUST(li_engine_free(replica));
+    restart();
+    ck_assert_uint_eq(upload(APP, "first") + upload(APP, "second"), 2);
+}
+END_TEST
+
 START_TEST(test_a_running_process_loses_no_event_during_a_rollout)
 {
     li_engine *running = open_process();
@@ -181,8 +197,8 @@ static int publish_after_refresh(li_engine *engine, const char *topic)
     char event[200];
 
     snprintf(event, sizeof event, "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:%s\",\"message\":\"a\"}", topic);
-    MUST(li_services_add(engine, &rig.err));
     MUST(li_settings_refresh(engine, &rig.err));
+    MUST(li_services_add(engine, &rig.err));
     MUST(li_trigger_occur(engine, "sns", LI_Z, event, LI_Z, &n, &rig.err));
     return (int)n;
 }
@@ -351,6 +367,7 @@ Suite *suite_postgres_wiring(void)
     tcase_set_timeout(tcase, 240);
     tcase_add_test(tcase, test_an_edited_program_equals_a_new_one);
     tcase_add_test(tcase, test_a_prune_does_not_declare_what_another_process_has_kept);
+    tcase_add_test(tcase, test_a_replica_that_refreshes_by_hand_finds_the_stored_trigger);
     tcase_add_test(tcase, test_a_running_process_loses_no_event_during_a_rollout);
     tcase_add_test(tcase, test_processes_that_start_together_store_their_wiring_once);
     tcase_add_loop_test(tcase, test_a_consumer_outlives_that_of_another_process, 0, 3);
