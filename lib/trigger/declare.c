@@ -104,17 +104,6 @@ void lii_trigger_count_locked(lii_triggers *r, const li_trigger *t)
         group->unbroken++;
 }
 
-li_trigger *lii_trigger_of_call_locked(lii_triggers *r, const li_trigger *t)
-{
-    char text[TRIGGER_ID_SIZE];
-    li_slice id = numbered_id(t->group, t->call.position, text);
-    const trigger_alias *alias = lii_table_get(&r->locked.aliases, id.ptr, id.len);
-
-    if (t->call.position > t->group->n_calls)
-        return NULL;
-    return lii_trigger_find(r, alias ? lii_slice(alias->stored, LI_Z) : id);
-}
-
 /* Release 0.7 has promised that FUNCTION-KIND-N is the trigger of the Nth call. */
 li_trigger *lii_trigger_retain_named(lii_triggers *r, li_slice id)
 {

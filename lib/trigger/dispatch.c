@@ -370,6 +370,7 @@ static li_status find_takers(lii_triggers *r, lii_occasion *o, li_trigger ***lis
 
     pthread_mutex_lock(&r->locked.lock);
     *list = collect_locked(r, &o->occurrence, n, &status);
+    *n = lii_rollout_prefer_own_locked(*list, *n);
     if (*n > 0 && code && code->guard)
         o->guard = code->guard((*list)[0]);
     o->occurrence.sequence = ++r->locked.occurrences;

@@ -126,20 +126,9 @@ static int has_displaced_rival(const lii_triggers *r, const li_trigger *stored)
     return 0;
 }
 
-/* Whether an event could reach both t and this run's own version of its call. The source ARN tells that only if the
- * kind takes it from an option, because a rule or a route is its own source. */
-static int repeats_own_call(lii_triggers *r, const li_trigger *t)
-{
-    const li_trigger *own = t->group ? lii_trigger_of_call_locked(r, t) : NULL;
-
-    if (!own || own->is_leaving)
-        return 0;
-    return !t->kind->source_arn[0] || strcmp(own->source_arn, t->source_arn) == 0;
-}
-
 static void choose_firing(const lii_swap *swap)
 {
-    lii_triggers *r = swap->registry;
+    const lii_triggers *r = swap->registry;
 
     for (const li_trigger *old = swap->removed; old; old = old->next_leaving) {
         if (is_own_trigger(old) && !is_stored_again(r, old))
@@ -153,7 +142,7 @@ static void choose_firing(const lii_swap *swap)
         const li_trigger *old = swap->added[i].old;
         int is_new = !old || old->declared != t->declared;
 
-        t->is_successor |= is_new && !repeats_own_call(r, t);
+        t->is_successor |= is_new;
         if (!is_contested(r, t))
             continue;
         t->is_successor = 1;
@@ -174,6 +163,33 @@ li_status lii_rollout_follow(lii_swap *swap, const lii_table *rows)
     }
     pthread_mutex_unlock(&swap->registry->locked.lock);
     return status;
+}
+
+static int repeats_own_trigger(const li_trigger *t, li_trigger *const *list, size_t n)
+{
+    if (t->is_declared || !lii_trigger_is_numbered(t) || !t->group->is_declared)
+        return 0;
+    for (size_t i = 0; i < n; i++)
+        if (list[i] && list[i]->group == t->group && is_own_trigger(list[i]))
+            return 1;
+    return 0;
+}
+
+size_t lii_rollout_prefer_own_locked(li_trigger **list, size_t n)
+{
+    size_t n_left = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        li_trigger *t = list[i];
+        int is_repeat = repeats_own_trigger(t, list, n);
+
+        list[i] = NULL;
+        if (is_repeat)
+            lii_trigger_release(t); /* the registry has another reference */
+        else
+            list[n_left++] = t;
+    }
+    return n_left;
 }
 
 static li_status restore_displaced(lii_triggers *r, li_trigger *displaced, li_error *err)

@@ -85,7 +85,7 @@ struct li_trigger {
     lii_origin origin;           /* this and the next five change under both `changing` and the registry lock */
     int32_t is_declared;         /* a short call of this run, or a put with LI_TRIGGER_DECLARED, has set its ID */
     int32_t is_superseded;       /* its mark says that another version of its call is the current one (mark.h) */
-    int32_t is_successor;        /* a newer version of the program has declared it while this one runs (rollout.c) */
+    int32_t is_successor;        /* another version of the program has declared it while this one runs (rollout.c, mark.c) */
     int32_t is_displaced;        /* another process's declaration has removed its row, but it still fires here */
     int32_t is_shadowed;         /* it conflicts with a displaced one */
     int32_t is_of_0_7;           /* its origin is or was LII_ORIGIN_GUESSED */
@@ -322,11 +322,14 @@ size_t lii_trigger_group_len(const li_trigger *t);                   /* of FUNCT
 li_status lii_trigger_join_locked(lii_triggers *r, li_trigger *t);   /* sets group, call and is_declared */
 void lii_trigger_count_locked(lii_triggers *r, const li_trigger *t); /* updates its group, once it is in by_id */
 int lii_triggers_conflict(const li_trigger *t, const li_trigger *other); /* of one source: they cannot both be stored */
-li_trigger *lii_trigger_of_call_locked(lii_triggers *r, const li_trigger *t); /* this run's version of t's call; NULL: none */
 li_trigger *lii_trigger_retain_named(lii_triggers *r, li_slice id);  /* lii_trigger_retain for an ID from the program */
 int lii_trigger_accepts_locked(li_trigger *t);                       /* lii_trigger_fires for a matching event; a dormant one warns once */
 int lii_trigger_is_doubled_locked(const lii_triggers *r, const li_trigger *t); /* an old schedule fires beside the declared one */
 void lii_trigger_undeclare(lii_triggers *r, li_slice id);            /* under `changing` */
+
+/* ---- rollout.c */
+/* Of the n triggers that match one event, releases those that would repeat a declared one of their group. Returns how many remain. */
+size_t lii_rollout_prefer_own_locked(li_trigger **list, size_t n);
 
 /* ---- follow.c */
 li_status lii_triggers_follow(void *engine, const li_store_change *changes, size_t n);   /* for lib/open.c */

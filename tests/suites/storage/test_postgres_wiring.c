@@ -211,12 +211,18 @@ START_TEST(test_an_old_process_fires_its_own_trigger_and_each_event_once)
     on_topic(older, "news", "");
     restart();
     on_topic(APP, "paid", "");
+    if (_i == 1)
+        on_topic(APP, "inserted", "");
     on_topic(APP, "news", ",\"filterScope\":\"MessageBody\"");
     ck_assert_int_eq(publish_after_refresh(older, "placed"), 1);
     ck_assert_int_eq(publish_after_refresh(older, "paid"), 1);
     ck_assert_int_eq(publish_after_refresh(older, "news"), 1);
     ck_assert_int_eq(publish_after_refresh(APP, "placed"), 0);
     ck_assert_int_eq(publish_after_refresh(APP, "news"), 1);
+    MUST(li_engine_free(older));
+    older = open_process();
+    on_topic(older, "placed", "");
+    ck_assert_int_eq(publish_after_refresh(APP, "placed"), 1);
     MUST(li_engine_free(older));
 }
 END_TEST
@@ -374,7 +380,7 @@ Suite *suite_postgres_wiring(void)
     tcase_add_loop_test(tcase, test_a_split_trigger_loses_no_event, 0, 2);
     tcase_add_test(tcase, test_a_start_of_0_7_cannot_delete_an_added_trigger);
     tcase_add_loop_test(tcase, test_a_restart_of_the_old_version_does_not_undo_a_rename, 0, 3);
-    tcase_add_test(tcase, test_an_old_process_fires_its_own_trigger_and_each_event_once);
+    tcase_add_loop_test(tcase, test_an_old_process_fires_its_own_trigger_and_each_event_once, 0, 2);
     tcase_add_test(tcase, test_a_prune_revives_the_triggers_that_an_old_version_has_superseded);
     tcase_add_test(tcase, test_a_running_service_resumes_a_schedule_after_a_rollback);
     tcase_add_test(tcase, test_a_refused_consumer_leaves_no_function);
