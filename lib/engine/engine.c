@@ -531,6 +531,11 @@ void lii_engine_note_prune(li_engine *engine)
     atomic_store(&engine->has_pruned, 1);
 }
 
+void lii_engine_before_free(li_engine *engine, void (*finish)(li_engine *engine))
+{
+    atomic_store(&engine->before_free, finish);
+}
+
 static void take_apart(li_engine *engine)
 {
     li_queue_ops queue;
@@ -587,6 +592,7 @@ static void take_apart(li_engine *engine)
 
 li_status li_engine_free(li_engine *engine)
 {
+    void (*before_free)(li_engine *engine);
     lii_controller *controller;
     int busy;
 
@@ -608,6 +614,9 @@ li_status li_engine_free(li_engine *engine)
     }
     if (busy)
         return LI_E_BUSY;
+    before_free = atomic_load(&engine->before_free);
+    if (before_free)
+        before_free(engine);
     lii_deliveries_give_back(engine);
     lii_unsettled_flush(engine, 0);
     take_apart(engine);

@@ -23,6 +23,7 @@ int64_t lii_engine_offset_ms(const li_engine *engine);                   /* the 
 uint64_t lii_engine_date_of(const li_engine *engine, uint64_t steady_ms); /* these two use the last comparison, and keep 0 */
 uint64_t lii_engine_steady_of(const li_engine *engine, uint64_t date_ms);
 void lii_engine_on_step(li_engine *engine, void (*changed)(li_engine *engine)); /* called without a lock after the offset has changed */
+void lii_engine_before_free(li_engine *engine, void (*finish)(li_engine *engine)); /* li_engine_free calls it on the whole, idle engine */
 void lii_engine_new_id(li_engine *engine, li_id *id);                    /* from the seeded generator; any thread */
 const struct lii_cluster *lii_engine_cluster(const li_engine *engine);   /* base/cluster.h; never NULL */
 int lii_engine_is_shared(const li_engine *engine);                       /* other engines may have the same queue and settings */

@@ -4,9 +4,7 @@
  * Each row has its origin, and the registry remembers which IDs this run has declared. A short call's trigger that this
  * run has not declared is stale. It stays until a prune, or until it is in the way of a declaration, because the program may declare
  * it in its next line, and other processes may use it.
- *
- * A call of li_function_on marks the other versions of that call as superseded (mark.h), and no others, because the
- * program may be killed before its next line. */
+ * supersede.c turns it off in those. */
 #include "trigger/declare.h"
 
 #include <stdio.h>
@@ -146,7 +144,7 @@ int lii_trigger_accepts_locked(li_trigger *t)
         lii_log(lii_engine_logger(t->engine), LI_LOG_WARN,
                 "%s: the stored trigger %s does not fire in this process, which has not declared it; %s",
                 lii_trigger_label(t), t->id,
-                t->is_superseded ? "an edit has superseded it, and a prune by the edited program removes it"
+                t->is_superseded ? "another version of the program has declared a different trigger in its place"
                                  : "li_engine_prune removes it");
     t->has_ignored = 1;
     return 0;
@@ -207,27 +205,6 @@ static li_trigger *find_unchanged(const trigger_declaration *d)
     if (!t || t->declared != d->checksum)
         return NULL;
     return t->is_restored || lii_trigger_is_as(t, d->kind, &d->spec) ? t : NULL;
-}
-
-/* ---- marks */
-
-/* Marks the trigger as the current version of this call, and the others as superseded. An unchanged call adds no mark.
- * A new trigger always gets one, because its ID may have that of an earlier trigger. */
-static void mark_call_locked(const trigger_declaration *d, lii_swap *swap)
-{
-    const lii_trigger_call call = { (uintptr_t)d->group, d->group->n_calls + 1 };
-    const li_trigger *other = lii_table_get(&d->registry->locked.by_call, (const char *)&call, sizeof call);
-    const li_trigger *t = d->trigger;
-
-    if (!t->is_listed || t->is_superseded || t->call.position != call.position)
-        lii_marks_add(&swap->marks, t, call.position, 0);
-    for (; other; other = other->versions.next) {
-        int is_in_use = other == t || other->is_declared;
-        int is_over = other->is_superseded || other->is_leaving;
-
-        if (lii_trigger_is_numbered(other) && !is_in_use && !is_over)
-            lii_marks_add(&swap->marks, other, call.position, 1);
-    }
 }
 
 /* ---- conflicts */
@@ -375,8 +352,8 @@ static li_status plan_declaration(trigger_declaration *d, lii_swap *swap, li_err
     d->trigger->sequence = r->locked.sequence + 1;
     if (old)
         lii_trigger_copy_life(d->trigger, old);
-    if (d->group)
-        mark_call_locked(d, swap);
+    if (status == LI_OK && d->group && lii_supersede_locked(swap, d->trigger, d->group) != LI_OK)
+        status = lii_no_memory(err, "a trigger");
     pthread_mutex_unlock(&r->locked.lock);
     lii_swap_add(swap, d->trigger, old, !d->spec.is_disabled);
     return status;
@@ -441,13 +418,13 @@ static li_status store_declaration(trigger_declaration *d, li_error *err)
 static li_status store_marks(const trigger_declaration *d, li_error *err)
 {
     lii_swap swap;
-    li_status status = lii_swap_init(&swap, d->registry, 0) == LI_OK ? LI_OK : lii_no_memory(err, "a trigger");
+    li_status status = lii_swap_init(&swap, d->registry, 0);
 
     pthread_mutex_lock(&d->registry->locked.lock);
-    mark_call_locked(d, &swap);
-    pthread_mutex_unlock(&d->registry->locked.lock);
     if (status == LI_OK)
-        status = apply_swap(&swap, "", err);
+        status = lii_supersede_locked(&swap, d->trigger, d->group);
+    pthread_mutex_unlock(&d->registry->locked.lock);
+    status = status == LI_OK ? apply_swap(&swap, "", err) : lii_no_memory(err, "a trigger");
     lii_swap_fini(&swap);
     return status;
 }

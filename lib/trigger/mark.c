@@ -1,4 +1,4 @@
-/* mark.c - reads, writes and applies the marks of triggers (mark.h). declare.c decides what they say. */
+/* mark.c - reads, writes and applies the marks of triggers (mark.h). supersede.c decides what they say. */
 #include "trigger/mark.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  *
  * A mark is a row beside that of its trigger, because releases before 0.9 share the store and rewrite the trigger's row
  * without the members that they do not know. A trigger without a mark is not superseded, and its ID tells its call.
- * Marks change only in a swap (swap.h), so that they take effect together with a new trigger. */
+ * Marks change only in a swap (swap.h), so that a new trigger is stored together with its mark. */
 #ifndef LII_TRIGGER_MARK_H
 #define LII_TRIGGER_MARK_H
 

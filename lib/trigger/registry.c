@@ -272,6 +272,9 @@ static void *registry_make(li_engine *engine)
     r->timer.run = lii_firing_run;
     r->timer.user = r;
     r->timer.is_passive = 1;
+    r->superseding.run = lii_supersede_run;
+    r->superseding.user = r;
+    r->superseding.is_passive = 1;
     lii_table_init(&r->locked.by_id, allocator);
     lii_table_init(&r->locked.by_source, allocator);
     lii_table_init(&r->locked.by_place, allocator);
@@ -287,6 +290,7 @@ static void *registry_make(li_engine *engine)
     lii_registry_counts(engine, LII_REGISTRY_TRIGGERS, registry_count);
     lii_registry_stopped(engine, LII_REGISTRY_TRIGGERS, report_waiting);
     lii_engine_on_step(engine, lii_firing_follow_step);
+    lii_engine_before_free(engine, lii_supersede_before_free);
     lii_kinds_init(r);
     return r;
 }
@@ -306,6 +310,7 @@ static void registry_free(void *registry)
     size_t i;
 
     lii_timer_cancel(r->engine, &r->timer);
+    lii_timer_cancel(r->engine, &r->superseding);
     report_waiting(r);
     lii_delayed_free(r);
     lii_deliveries_free(r);

@@ -48,6 +48,11 @@ li_status lii_swap_store(const lii_swap *swap, li_error *err);
 /* Make the change visible. It cannot fail after lii_swap_prepare. */
 void lii_swap_commit(lii_swap *swap);
 
+/* ---- supersede.c */
+/* Marks t as the current version of the group's next call, and sets the timer that supersedes the others.
+ * Errors: LI_E_NOMEM. */
+li_status lii_supersede_locked(lii_swap *swap, const li_trigger *t, const lii_trigger_group *group);
+
 /* ---- rollout.c */
 /* Adjusts a prepared swap of other processes' changes. rows has each ID's li_store_change. Errors: LI_E_NOMEM. */
 li_status lii_rollout_follow(lii_swap *swap, const lii_table *rows);

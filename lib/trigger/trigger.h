@@ -193,6 +193,8 @@ struct lii_triggers {
     atomic_llong n_waiting;      /* the length of locked.waiting */
     const li_allocator *allocator;
     lii_timer timer;             /* of the earliest schedule */
+    lii_timer superseding;       /* runs lii_supersede_run */
+    atomic_int must_supersede;   /* that has not succeeded since a call set the timer */
     li_zones *zones;             /* the engine's options', or own_zones */
     li_zones *own_zones;         /* NULL when the options have some */
     pthread_mutex_t changing;    /* one change at a time, its write to the store included */
@@ -326,6 +328,10 @@ li_trigger *lii_trigger_retain_named(lii_triggers *r, li_slice id);  /* lii_trig
 int lii_trigger_accepts_locked(li_trigger *t);                       /* lii_trigger_fires for a matching event; a dormant one warns once */
 int lii_trigger_is_doubled_locked(const lii_triggers *r, const li_trigger *t); /* an old schedule fires beside the declared one */
 void lii_trigger_undeclare(lii_triggers *r, li_slice id);            /* under `changing` */
+
+/* ---- supersede.c */
+void lii_supersede_run(lii_timer *timer); /* stores the marks that this run's calls have left for later */
+void lii_supersede_before_free(li_engine *engine); /* does that if the timer has not */
 
 /* ---- rollout.c */
 /* Of the n triggers that match one event, releases those that would repeat a declared one of their group. Returns how many remain. */

@@ -194,6 +194,7 @@ struct li_engine {
     atomic_int has_watchers;         /* settings/follow.c: li_settings_watch was called */
     lii_sharing sharing;             /* engine.c and the queue fill it */
     atomic_int has_run;              /* the application has started or stepped it, or has asked it for an invocation */
+    void (*_Atomic before_free)(li_engine *engine); /* of the triggers; may be NULL */
     atomic_int has_pruned;           /* li_engine_prune was called */
     atomic_uint signs_of_running;    /* LII_IS_STEPPED and LII_HAS_HANDLERS, if the queue is shared */
     atomic_ullong refreshed_ns;      /* settings/follow.c: when the last refresh ended */

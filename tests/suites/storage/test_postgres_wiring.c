@@ -214,6 +214,7 @@ START_TEST(test_an_old_process_fires_its_own_trigger_and_each_event_once)
     if (_i == 1)
         on_topic(APP, "inserted", "");
     on_topic(APP, "news", ",\"filterScope\":\"MessageBody\"");
+    run_what_is_due();
     ck_assert_int_eq(publish_after_refresh(older, "placed"), 1);
     ck_assert_int_eq(publish_after_refresh(older, "paid"), 1);
     ck_assert_int_eq(publish_after_refresh(older, "news"), 1);

@@ -151,7 +151,45 @@ START_TEST(test_a_sender_fires_the_last_version_of_each_call)
     restart();
     ck_assert_str_eq(firing_buckets(), in_sender);
     start_with_buckets(after);
+    run_what_is_due();
     ck_assert_int_eq(watched.n_writes, 0);
+}
+END_TEST
+
+static void start_with_first_line(void)
+{
+    start_with_buckets("b");
+}
+
+/* The killed start is that of "ba". It is unchanged in the first case, and inserts or moves a line in the others. */
+START_TEST(test_a_start_that_is_killed_between_its_lines_turns_nothing_off)
+{
+    static const char *const earlier[] = { "ba", "a", "ab" };
+
+    watched.is_0_8 = 1;
+    start_with_buckets("a");
+    start_with_buckets(earlier[_i]);
+    rig_close();
+    watched.is_0_8 = 0;
+    in_killed_process(start_with_first_line);
+    restart();
+    ck_assert_str_eq(firing_buckets(), "ab");
+}
+END_TEST
+
+START_TEST(test_the_marks_of_a_moved_line_are_stored_after_an_outage)
+{
+    start_with_buckets("ab");
+    start_with_buckets("b");
+    watched.fail_at = watched.n_writes + 1;
+    run_what_is_due();
+    watched.fail_at = 0;
+    check_contains(watched.log, "cannot turn off the old versions");
+    watched.n_writes = 0;
+    pass_time(2 * MINUTE_MS);
+    ck_assert_int_eq(watched.n_writes, 1);
+    restart();
+    ck_assert_str_eq(firing_buckets(), "b");
 }
 END_TEST
 
@@ -165,7 +203,7 @@ START_TEST(test_a_superseded_schedule_makes_up_its_run_only_after_a_rollback)
     step_clock(3 * HOUR_MS);
     restart();
     await_runs(0);
-    check_contains(watched.log, "an edit has superseded it");
+    check_contains(watched.log, "a different trigger in its place");
     restart();
     schedule("rate(2 hours)");
     restart();
@@ -624,6 +662,8 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_loop_test(tcase, test_a_second_schedule_keeps_its_id_and_its_missed_run, 0, 2);
     tcase_add_loop_test(tcase, test_undeclared_triggers_do_not_fire_and_keep_their_progress, 0, 2);
     tcase_add_loop_test(tcase, test_a_sender_fires_the_last_version_of_each_call, 0, 3 * N_EDITS);
+    tcase_add_loop_test(tcase, test_a_start_that_is_killed_between_its_lines_turns_nothing_off, 0, 3);
+    tcase_add_test(tcase, test_the_marks_of_a_moved_line_are_stored_after_an_outage);
     tcase_add_test(tcase, test_a_superseded_schedule_makes_up_its_run_only_after_a_rollback);
     tcase_add_test(tcase, test_a_mark_outlasts_an_update_but_not_its_trigger);
     tcase_add_test(tcase, test_a_failed_rollback_changes_nothing);
