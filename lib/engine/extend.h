@@ -369,6 +369,8 @@ int lii_settings_is_applying(const li_engine *engine);
 /* For the start of a public function, because an engine that is never stepped has no other occasion: applies the changes of other engines that are
  * known to exist, or with is_forced, asks the store for them. The caller holds no lock. Returns 1 if it has refreshed. engine may be NULL. */
 int lii_settings_catch_up(li_engine *engine, int is_forced);
+/* Forces that in an engine that only sends, at most every 100 ms. Such an engine does not hear that a trigger has changed. */
+void lii_settings_refresh_if_stale(li_engine *engine);
 /* li_settings_lock for the library's own changes. It refreshes only an engine that follows by itself. li_settings_unlock ends it. */
 li_status lii_settings_hold(li_engine *engine, li_error *err);
 int lii_settings_may_lag(const li_engine *engine); /* its store is shared, and lii_settings_hold leaves the refresh to the application */

@@ -37,8 +37,10 @@ static li_status begin(li_engine *engine, const char *kind, size_t kind_len, con
     li_status status = engine ? lii_engine_check_fork(engine, err) : lii_is_null(err, "engine");
     lii_receipt *outer = NULL;
 
-    if (status == LI_OK)
-        status = lii_receipt_begin(engine, mode, &outer, err);
+    if (status != LI_OK)
+        return status;
+    lii_settings_refresh_if_stale(engine);
+    status = lii_receipt_begin(engine, mode, &outer, err);
     if (status != LI_OK)
         return status;
     status = run_occurrence(engine, kind, kind_len, text, text_len, done, user, n_matched, err);

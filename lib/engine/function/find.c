@@ -181,6 +181,12 @@ static int may_be_stale(li_engine *engine)
     return lii_now_ns(engine) > atomic_load(&engine->refreshed_ns) + FRESH_MS * LI_MS_NS;
 }
 
+void lii_settings_refresh_if_stale(li_engine *engine)
+{
+    if (engine->catch_up && may_be_stale(engine))
+        lii_settings_catch_up(engine, 1);
+}
+
 void lii_function_catch_up_to_send(li_engine *engine, const char *name, size_t name_len, li_slice qualifier)
 {
     lii_target_ref target;

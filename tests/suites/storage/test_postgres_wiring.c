@@ -228,6 +228,26 @@ START_TEST(test_an_old_process_fires_its_own_trigger_and_each_event_once)
 }
 END_TEST
 
+START_TEST(test_a_sender_that_has_stored_nothing_follows_the_triggers)
+{
+    li_engine *sender = open_process();
+    uint64_t n = 0;
+
+    MUST(li_services_add(sender, &rig.err));
+    ck_assert_uint_eq(upload(sender, "pics"), 0);
+    restart();
+    MUST(li_function_on_upload(APP, "job", "pics", &rig.err));
+    on_topic(APP, "paid", "");
+    poll(NULL, 0, 150); /* the age at which a sender reads the changes */
+    if (_i == 0)
+        n = upload(sender, "pics");
+    else
+        MUST(li_trigger_occur(sender, "sns", LI_Z, "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:paid\",\"message\":\"a\"}", LI_Z, &n, &rig.err));
+    ck_assert_uint_eq(n, 1);
+    MUST(li_engine_free(sender));
+}
+END_TEST
+
 START_TEST(test_a_prune_revives_the_triggers_that_an_old_version_has_superseded)
 {
     li_engine *sender = open_process();
@@ -382,6 +402,7 @@ Suite *suite_postgres_wiring(void)
     tcase_add_test(tcase, test_a_start_of_0_7_cannot_delete_an_added_trigger);
     tcase_add_loop_test(tcase, test_a_restart_of_the_old_version_does_not_undo_a_rename, 0, 3);
     tcase_add_loop_test(tcase, test_an_old_process_fires_its_own_trigger_and_each_event_once, 0, 2);
+    tcase_add_loop_test(tcase, test_a_sender_that_has_stored_nothing_follows_the_triggers, 0, 2);
     tcase_add_test(tcase, test_a_prune_revives_the_triggers_that_an_old_version_has_superseded);
     tcase_add_test(tcase, test_a_running_service_resumes_a_schedule_after_a_rollback);
     tcase_add_test(tcase, test_a_refused_consumer_leaves_no_function);
