@@ -119,7 +119,9 @@ static void forwarded(void *user, li_status status)
 
     user = f->user;
     if (f->entry) {
-        lii_destination_note(f->entry, status, 0);
+        int was_skipped = status == LI_E_CLOSED && lii_engine_skips_callbacks(engine); /* that is no outage */
+
+        lii_destination_note(f->entry, was_skipped ? LI_OK : status, 0);
         lii_destination_release(engine, f->entry);
     }
     lii_free(lii_engine_allocator(engine), f);
