@@ -87,10 +87,10 @@ LI_API li_status li_function_on_stream(li_engine *engine, const char *function, 
 /* Give a function a trigger of any kind in lambdainvoke-triggers(7). This calls li_services_add. The trigger's ID is
  * FUNCTION-KIND-N, where N counts these calls from 1. After an edit, the stored ID may have a higher number.
  *
- * A stored trigger with the same function, kind and options keeps its ID and its progress. The Nth call supersedes the
- * trigger of an earlier run's Nth call, which then fires only in the processes that have declared it. From the first
- * call for a function and a kind, this process fires none of their triggers from earlier runs until it declares them
- * too. The call replaces an undeclared trigger of any function if the two conflict.
+ * A stored trigger with the same function, kind and options keeps its ID and its progress. Once the engine runs or is
+ * freed, the Nth call supersedes the trigger of an earlier run's Nth call, which then fires only in the processes that
+ * have declared it. From the first call for a function and a kind, this process fires none of their triggers from earlier
+ * runs until it declares them too. The call replaces an undeclared trigger of any function if the two conflict.
  *   options  a JSON object. For "s3", the events are s3:ObjectCreated:* unless it names others
  * Since 0.7. */
 LI_API li_status li_function_on(li_engine *engine, const char *function, const char *kind, const char *options,
