@@ -15,6 +15,7 @@ from database import database
 from harness import TIMEOUT_S
 
 STORAGE, HEADERS, PROGRAMS = sys.argv[1:4]
+EACH_MINUTE, YEARLY = "cron(* * * * ? *)", "cron(0 3 1 7 ? *)"
 
 
 def run(*arguments):
@@ -27,6 +28,31 @@ def expect(wanted, *arguments):
     assert sorted(printed) == sorted(wanted), f"{' '.join(arguments)} printed {printed}, and not {wanted}"
 
 
+def edited_trigger(new_storage):
+    """A process that only sends follows a worker's edit, and then its rollback."""
+    where = new_storage()
+    run("worker", where, "placed")
+    for topic, shipped in (("paid", "ships a paid order"), ("placed", "ships an unpaid order")):
+        run("worker", where, topic)
+        run("web", where)
+        expect([shipped], "worker", where, topic)
+
+
+def edited_schedule(new_storage):
+    """The old schedule fires neither in another service nor before the new declaration, until a rollback."""
+    where = new_storage()
+    run("biller", where, EACH_MINUTE)
+    run("biller", where, YEARLY)
+    expect([], "mailer", where)
+    run("biller", where, EACH_MINUTE)
+    expect(["a bill is due"], "mailer", where)
+
+    where = new_storage()
+    run("biller", where, EACH_MINUTE)
+    run("biller", where, YEARLY)
+    expect([], "late-biller", where, YEARLY)
+
+
 def destructor(new_storage):
     """The destructor calls no destination. Unlike that of 0.7, today's stores the last result for the next start."""
     where = new_storage()
@@ -35,6 +61,19 @@ def destructor(new_storage):
     if HEADERS == "today":
         missing = 3 - len(printed)
         expect(["a receipt"] * missing, "receipts", where, str(missing))
+
+
+def prune(new_storage):
+    """A schedule, a limit and a retry setting of run time survive the next start's prune, and declared ones do not."""
+    subscribed = ["schedule customer", "schedule reminder", "limit 2", "retries 3"]
+    for before in (["prune", "start"], ["prune"], ["start"], ["run"]):
+        where = new_storage()
+        expect(subscribed, "reports", where, *before, "subscribe")
+        expect(subscribed, "reports", where, "prune", "start")
+
+    where = new_storage()
+    expect(subscribed, "reports", where, "subscribe", "prune", "start")
+    expect([], "reports", where, "prune", "start")
 
 
 def full_queue(new_storage):
@@ -47,9 +86,12 @@ def full_queue(new_storage):
     expect(retried, "burst", new_storage(), "occur-s3")
 
 
-# A binary of 0.8 has that release's destructor, which is in a header.
+# A binary of 0.8 has that release's destructor, which is in a header. Release 0.7 has no prune.
 CHECKS = [
+    (edited_trigger, "sqlite postgres", "0.7 0.8 today"),
+    (edited_schedule, "sqlite postgres", "0.7 0.8 today"),
     (destructor, "sqlite", "0.7 today"),
+    (prune, "sqlite", "0.8 today"),
     (full_queue, "sqlite", "0.7 0.8 today"),
 ]
 

@@ -53,6 +53,82 @@ class virtual_jobs
     }
 };
 
+uint64_t count_unfinished(li::engine &jobs, const char *function)
+{
+    const li::function_jobs counts = jobs.count_jobs(function).at(0);
+
+    return counts.due + counts.scheduled + counts.running;
+}
+
+void finish_jobs(li::engine &jobs, const char *function)
+{
+    for (jobs.run(); count_unfinished(jobs, function) > 0; jobs.run())
+        std::this_thread::sleep_for(5ms);
+}
+
+// ---- an edited trigger
+
+void ship(std::string_view event)
+{
+    std::puts(event.find("unpaid") == event.npos ? "ships a paid order" : "ships an unpaid order");
+}
+
+// Like every program of 0.7, it does not prune.
+void worker(const std::string &where, const arguments &topic)
+{
+    auto jobs = li::open_jobs(part_of(where), where);
+
+    jobs.add_topic(topic.at(0));
+    jobs.function("ship", ship).on_topic(topic.at(0));
+    finish_jobs(jobs, "ship");
+}
+
+// It only sends. In 0.7, publish returns before its event is stored.
+void web(const std::string &where, const arguments &)
+{
+    auto jobs = li::open_jobs(part_of(where), where);
+    const uint64_t n_matched = jobs.add_topic("placed").publish("unpaid") + jobs.add_topic("paid").publish("settled");
+
+    for (jobs.run(); count_unfinished(jobs, "ship") < n_matched; jobs.run())
+        std::this_thread::sleep_for(5ms);
+}
+
+// ---- an edited schedule
+
+void biller(const std::string &where, const arguments &expression)
+{
+    virtual_jobs queue(where);
+
+    queue.jobs.function("bill", [](std::string_view) {}).on_schedule(expression.at(0));
+    queue.jobs.run();
+}
+
+// It runs before it declares its schedule, an hour after the last biller.
+void late_biller(const std::string &where, const arguments &expression)
+{
+    virtual_jobs queue(where, 1h);
+    const auto bill = queue.jobs.function("bill", [](std::string_view) { std::puts("bills"); });
+
+    queue.jobs.run();
+    bill.on_schedule(expression.at(0));
+    finish_jobs(queue.jobs, "bill");
+}
+
+// Another service. Its own schedule shows that this process has had its turn to fire the stored ones.
+void mailer(const std::string &where, const arguments &)
+{
+    virtual_jobs queue(where);
+    int n_mails = 0;
+
+    queue.jobs.function("mail", [&](std::string_view) { n_mails++; }).on_schedule("cron(* * * * ? *)");
+    while (n_mails < 3) {
+        queue.jobs.advance(10s);
+        std::this_thread::sleep_for(5ms);
+    }
+    if (count_unfinished(queue.jobs, "bill") > 0)
+        std::puts("a bill is due");
+}
+
 // ---- the destructor of an engine without workers
 
 bool are_variables_gone;
@@ -105,6 +181,50 @@ void receipts(const std::string &where, const arguments &missing)
         std::this_thread::sleep_for(5ms);
 }
 
+// ---- schedules and settings of run time
+
+#if LI_VERSION_NUMBER >= 800
+void print_settings(li::engine &jobs)
+{
+    const auto schedule = [](void *, const li_trigger_info *info) { std::printf("schedule %s\n", info->id); };
+    const auto limit = [](void *, const li_function_info *info) {
+        if (info->reserved_concurrency != LI_UNRESERVED)
+            std::printf("limit %lld\n", static_cast<long long>(info->reserved_concurrency));
+    };
+    li_event_config_info config = {};
+
+    li_trigger_each(jobs.get(), nullptr, 0, schedule, nullptr);
+    li_function_each(jobs.get(), nullptr, 0, SIZE_MAX, limit, nullptr);
+    config.size = sizeof config;
+    li_event_config_get(jobs.get(), "report", LI_Z, nullptr, 0, &config, nullptr);
+    if (config.max_retries > 0)
+        std::printf("retries %lld\n", static_cast<long long>(config.max_retries));
+}
+
+// "subscribe" does what a request's handler would do for a customer.
+void reports(const std::string &where, const arguments &steps)
+{
+    auto jobs = li::open_jobs(part_of(where), where);
+
+    jobs.function("report", [](std::string_view) {});
+    for (const std::string &step : steps) {
+        if (step == "prune") {
+            jobs.prune();
+        } else if (step == "start") {
+            jobs.start(1);
+        } else if (step == "run") {
+            jobs.run();
+        } else if (step == "subscribe") {
+            jobs.schedule("report", "rate(7 days)", li::schedule_options().id("customer"));
+            jobs.schedule("report", "at(2199-01-01T00:00:00)", li::schedule_options().id("reminder"));
+            jobs.limit("report", 2);
+            jobs.configure("report", li::event_config().retries(3));
+        }
+    }
+    print_settings(jobs);
+}
+#endif
+
 // ---- a burst of 300 events for a queue of 100
 
 void burst(const std::string &where, const arguments &call)
@@ -141,8 +261,16 @@ int main(int argc, char **argv)
 try {
     std::map<std::string, void (*)(const std::string &where, const arguments &rest)> commands;
 
+    commands["worker"] = worker;
+    commands["web"] = web;
+    commands["biller"] = biller;
+    commands["late-biller"] = late_biller;
+    commands["mailer"] = mailer;
     commands["loop"] = loop;
     commands["receipts"] = receipts;
+#if LI_VERSION_NUMBER >= 800
+    commands["reports"] = reports;
+#endif
     commands["burst"] = burst;
     if (argc < 3 || commands.count(argv[1]) == 0)
         return 2;
