@@ -242,7 +242,9 @@ START_TEST(test_a_sender_that_has_stored_nothing_follows_the_triggers)
     if (_i == 0)
         n = upload(sender, "pics");
     else
-        MUST(li_trigger_occur(sender, "sns", LI_Z, "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:paid\",\"message\":\"a\"}", LI_Z, &n, &rig.err));
+        MUST(li_trigger_occur(sender, "sns", LI_Z,
+                              "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:paid\",\"message\":\"a\"}", LI_Z, &n,
+                              &rig.err));
     ck_assert_uint_eq(n, 1);
     MUST(li_engine_free(sender));
 }
