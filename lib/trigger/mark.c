@@ -7,7 +7,7 @@
 
 void lii_marks_add(lii_buf *marks, const li_trigger *t, uint64_t call, int is_superseded)
 {
-    lii_mark mark = {
+    lii_trigger_mark mark = {
         .created_ms = t->created_ms, .declared = t->declared, .is_superseded = is_superseded, .call = call
     };
 
@@ -15,14 +15,14 @@ void lii_marks_add(lii_buf *marks, const li_trigger *t, uint64_t call, int is_su
     lii_buf_add(marks, &mark, sizeof mark);
 }
 
-static int is_mark_of(const lii_mark *mark, const li_trigger *t)
+static int is_mark_of(const lii_trigger_mark *mark, const li_trigger *t)
 {
     return mark->created_ms == t->created_ms && mark->declared == t->declared;
 }
 
 /* ---- rows */
 
-li_store_change lii_mark_write(const lii_mark *mark, lii_buf *rows)
+li_store_change lii_mark_write(const lii_trigger_mark *mark, lii_buf *rows)
 {
     li_store_change change = { .table = LII_S(LII_MARK_TABLE), .key = lii_slice(mark->id, LI_Z) };
     size_t before = rows->len;
@@ -55,7 +55,7 @@ static uint64_t mark_number(lii_json_value row, const char *name)
 
 void lii_marks_add_row(lii_buf *marks, li_slice key, li_slice value)
 {
-    lii_mark mark = { .call = 0 };
+    lii_trigger_mark mark = { .call = 0 };
     lii_json_value row;
 
     if (key.len >= sizeof mark.id || lii_json_check(value.ptr, value.len, LII_JSON_DEPTH, NULL) != 0)
@@ -90,13 +90,13 @@ li_status lii_marks_load(li_engine *engine, lii_buf *marks)
     if (status != LI_OK)
         return status;
     if (marks->len > 0)
-        qsort(marks->data, lii_marks_count(marks), sizeof(lii_mark), compare_mark_ids);
+        qsort(marks->data, lii_marks_count(marks), sizeof(lii_trigger_mark), compare_mark_ids);
     return marks->status;
 }
 
 void lii_marks_restore(const lii_buf *marks, li_trigger *t)
 {
-    const lii_mark *mark;
+    const lii_trigger_mark *mark;
 
     if (marks->len == 0)
         return;
@@ -112,7 +112,7 @@ void lii_marks_restore(const lii_buf *marks, li_trigger *t)
 void lii_marks_apply_locked(lii_triggers *r, const lii_buf *marks)
 {
     for (size_t i = 0; i < lii_marks_count(marks); i++) {
-        const lii_mark *mark = lii_marks_at(marks, i);
+        const lii_trigger_mark *mark = lii_marks_at(marks, i);
         li_trigger *t = lii_trigger_find(r, lii_slice(mark->id, LI_Z));
 
         if (!t || !t->group || !is_mark_of(mark, t))

@@ -13,28 +13,28 @@
 /* The versions of a program's Nth call get the IDs with the numbers N, N + LII_VERSION_STEP, and so on. */
 enum { LII_VERSION_STEP = 1000000 };
 
-typedef struct lii_mark {
+typedef struct lii_trigger_mark {
     char id[sizeof((li_trigger *)NULL)->id];
     /* An older release may give the ID to another trigger, and leave the mark. These two members reveal that. */
     uint64_t created_ms;
     uint32_t declared;
     int32_t is_superseded;
     uint64_t call; /* the position of the last call that has declared the trigger, from 1 */
-} lii_mark;
+} lii_trigger_mark;
 
-/* A list of marks is a lii_buf of lii_mark. Its status reports a failed allocation. */
+/* A list of marks is a lii_buf of lii_trigger_mark. Its status reports a failed allocation. */
 void lii_marks_add(lii_buf *marks, const li_trigger *t, uint64_t call, int is_superseded);
 /* Leaves a damaged row out, so its trigger fires. */
 void lii_marks_add_row(lii_buf *marks, li_slice key, li_slice value);
 
 static inline size_t lii_marks_count(const lii_buf *marks)
 {
-    return marks->len / sizeof(lii_mark);
+    return marks->len / sizeof(lii_trigger_mark);
 }
 
-static inline const lii_mark *lii_marks_at(const lii_buf *marks, size_t i)
+static inline const lii_trigger_mark *lii_marks_at(const lii_buf *marks, size_t i)
 {
-    return (const lii_mark *)(const void *)marks->data + i;
+    return (const lii_trigger_mark *)(const void *)marks->data + i;
 }
 
 /* Adds the stored marks to an empty list, and sorts it for lii_marks_restore. Errors: LI_E_NOMEM; the store's. */
@@ -46,7 +46,7 @@ void lii_marks_restore(const lii_buf *marks, li_trigger *t);
 void lii_marks_apply_locked(lii_triggers *r, const lii_buf *marks);
 
 /* Appends the row's value to rows. The result has its length, and no pointer to it. */
-li_store_change lii_mark_write(const lii_mark *mark, lii_buf *rows);
+li_store_change lii_mark_write(const lii_trigger_mark *mark, lii_buf *rows);
 li_store_change lii_mark_removal(const li_trigger *t);
 
 #endif
