@@ -4,7 +4,7 @@
  * Each row has its origin, and the registry remembers which IDs this run has declared. A short call's trigger that this
  * run has not declared is stale. It stays until a prune, or until it is in the way of a declaration, because the program may declare
  * it in its next line, and other processes may use it.
- * supersede.c turns it off in those. */
+ * supersede.c turns it off in the other processes. */
 #include "trigger/declare.h"
 
 #include <stdio.h>

@@ -118,7 +118,7 @@ void lii_marks_apply_locked(lii_triggers *r, const lii_buf *marks)
         if (!t || !t->group || !is_mark_of(mark, t))
             continue;
         lii_trigger_move_call_locked(r, t, mark->call);
-        if (t->is_superseded && !mark->is_superseded) /* a rollback */
+        if (!mark->is_superseded) /* a program has just declared it */
             t->is_successor = 1;
         t->is_superseded = mark->is_superseded;
         lii_firing_unpark_locked(r, t);

@@ -1,8 +1,11 @@
 /* supersede.c - marks the other versions of this run's li_function_on calls as superseded (mark.h).
  *
  * A call cannot do that itself, because the program's next line may declare one of them, and a kill in between would
- * leave it off. So the call only marks its own trigger as current, and sets a timer. That runs once the engine does, or
- * else when the engine is freed. Until then, other processes fire both versions. */
+ * leave it off. So the call only marks its own trigger as current, and sets a timer. That runs once the engine does. Until
+ * then, other processes fire both versions.
+ *
+ * A program may also declare an edit and exit without running, so li_engine_free finishes that. It does nothing for an
+ * unchanged program, whose start may have failed between two lines. */
 #include "base/log.h"
 #include "trigger/swap.h"
 
@@ -22,42 +25,49 @@ static li_trigger *first_of_call_locked(const lii_triggers *r, const lii_trigger
 
 static li_status supersede_later_locked(lii_triggers *r)
 {
-    uint64_t wait_ms = lii_engine_stage(r->engine) == LII_STAGE_RUNNING ? NEXT_LINE_MS : 0;
+    uint64_t wait_ms = lii_engine_stage(r->engine) == LII_STAGE_DECLARING ? 0 : NEXT_LINE_MS;
 
-    atomic_store(&r->must_supersede, 1);
     return lii_timer_set(r->engine, &r->superseding, lii_engine_now_ns(r->engine) + wait_ms * LI_MS_NS);
 }
 
-/* A new trigger always gets a mark, because its ID may have that of an earlier trigger. */
+/* A new trigger always gets a mark, because its ID may have that of an earlier trigger. So does a trigger with a rival,
+ * which tells the rival's process that this one has started later. */
 li_status lii_supersede_locked(lii_swap *swap, const li_trigger *t, const lii_trigger_group *group)
 {
     const lii_trigger_call call = { (uintptr_t)group, group->n_calls + 1 };
+    int is_edit = !t->is_listed || t->is_superseded;
     int has_rival = 0;
 
-    if (!t->is_listed || t->is_superseded || t->call.position != call.position)
-        lii_marks_add(&swap->marks, t, call.position, 0);
     for (li_trigger *other = first_of_call_locked(swap->registry, &call); other; other = other->versions.next) {
         if (!is_rival_version(other, t))
             continue;
         other->is_successor = 0; /* this call is the newer one */
         has_rival = 1;
     }
+    if (is_edit || has_rival || t->call.position != call.position)
+        lii_marks_add(&swap->marks, t, call.position, 0);
+    if (is_edit && has_rival)
+        atomic_store(&swap->registry->has_open_edit, 1);
     return has_rival ? supersede_later_locked(swap->registry) : LI_OK;
 }
 
-/* The triggers of a program that has started since are left alone, so that versions cannot fight. */
+/* The triggers of a program that has started since are left alone, so that versions cannot fight. The own mark
+ * is written again, so that one version stays current even if this engine has missed a change. */
 static void mark_remaining_locked(lii_swap *swap)
 {
     const lii_triggers *r = swap->registry;
 
     for (size_t i = 0; i < r->locked.count; i++) {
         const li_trigger *t = r->locked.list[i];
+        size_t before = swap->marks.len;
 
         if (!t->group || !t->is_declared || t->is_superseded)
             continue;
         for (const li_trigger *other = first_of_call_locked(r, &t->call); other; other = other->versions.next)
             if (is_rival_version(other, t) && !other->is_successor)
                 lii_marks_add(&swap->marks, other, t->call.position, 1);
+        if (swap->marks.len > before)
+            lii_marks_add(&swap->marks, t, t->call.position, 0);
     }
 }
 
@@ -76,7 +86,7 @@ static li_status supersede_remaining(lii_triggers *r, li_error *err)
     status = status == LI_OK ? lii_swap_store(&swap, err) : lii_no_memory(err, "triggers");
     if (status == LI_OK) {
         lii_swap_commit(&swap);
-        atomic_store(&r->must_supersede, 0);
+        atomic_store(&r->has_open_edit, 0);
     }
     lii_swap_fini(&swap);
     pthread_mutex_unlock(&r->changing);
@@ -111,6 +121,6 @@ void lii_supersede_before_free(li_engine *engine)
 {
     lii_triggers *r = lii_engine_registry(engine, LII_REGISTRY_TRIGGERS, NULL, NULL);
 
-    if (r && atomic_load(&r->must_supersede))
+    if (r && atomic_load(&r->has_open_edit))
         supersede_or_warn(r, "at the next start");
 }

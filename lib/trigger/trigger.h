@@ -194,7 +194,7 @@ struct lii_triggers {
     const li_allocator *allocator;
     lii_timer timer;             /* of the earliest schedule */
     lii_timer superseding;       /* runs lii_supersede_run */
-    atomic_int must_supersede;   /* that has not succeeded since a call set the timer */
+    atomic_int has_open_edit;    /* a call has created or revived a trigger, and its old version is not superseded yet */
     li_zones *zones;             /* the engine's options', or own_zones */
     li_zones *own_zones;         /* NULL when the options have some */
     pthread_mutex_t changing;    /* one change at a time, its write to the store included */
@@ -331,7 +331,7 @@ void lii_trigger_undeclare(lii_triggers *r, li_slice id);            /* under `c
 
 /* ---- supersede.c */
 void lii_supersede_run(lii_timer *timer); /* stores the marks that this run's calls have left for later */
-void lii_supersede_before_free(li_engine *engine); /* does that if the timer has not */
+void lii_supersede_before_free(li_engine *engine); /* does that after an edit, if the timer has not */
 
 /* ---- rollout.c */
 /* Of the n triggers that match one event, releases those that would repeat a declared one of their group. Returns how many remain. */

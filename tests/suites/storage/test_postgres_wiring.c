@@ -250,6 +250,41 @@ START_TEST(test_a_sender_that_has_stored_nothing_follows_the_triggers)
 }
 END_TEST
 
+START_TEST(test_the_end_of_an_old_web_server_does_not_undo_a_rollout)
+{
+    li_engine *older = open_process();
+    li_engine *newer = open_process();
+
+    restart();
+    on_topic(APP, "placed", "");
+    restart();
+    on_topic(APP, "paid", "");
+    restart();
+    on_topic(older, "placed", "");
+    on_topic(newer, "paid", "");
+    MUST(li_engine_free(older));
+    MUST(li_engine_free(newer));
+    ck_assert_int_eq(publish_after_refresh(APP, "paid"), 1);
+}
+END_TEST
+
+START_TEST(test_a_process_that_has_missed_a_change_leaves_one_version_current)
+{
+    li_engine *newer = open_process();
+
+    restart();
+    on_topic(APP, "placed", "");
+    MUST(li_settings_refresh(newer, &rig.err));
+    on_topic(newer, "paid", "");
+    restart();
+    on_topic(APP, "placed", "");
+    run_what_is_due();
+    MUST(li_engine_free(newer));
+    restart();
+    ck_assert_int_eq(publish_after_refresh(APP, "placed") + publish_after_refresh(APP, "paid"), 1);
+}
+END_TEST
+
 START_TEST(test_a_prune_revives_the_triggers_that_an_old_version_has_superseded)
 {
     li_engine *sender = open_process();
@@ -405,6 +440,8 @@ Suite *suite_postgres_wiring(void)
     tcase_add_loop_test(tcase, test_a_restart_of_the_old_version_does_not_undo_a_rename, 0, 3);
     tcase_add_loop_test(tcase, test_an_old_process_fires_its_own_trigger_and_each_event_once, 0, 2);
     tcase_add_loop_test(tcase, test_a_sender_that_has_stored_nothing_follows_the_triggers, 0, 2);
+    tcase_add_test(tcase, test_the_end_of_an_old_web_server_does_not_undo_a_rollout);
+    tcase_add_test(tcase, test_a_process_that_has_missed_a_change_leaves_one_version_current);
     tcase_add_test(tcase, test_a_prune_revives_the_triggers_that_an_old_version_has_superseded);
     tcase_add_test(tcase, test_a_running_service_resumes_a_schedule_after_a_rollback);
     tcase_add_test(tcase, test_a_refused_consumer_leaves_no_function);

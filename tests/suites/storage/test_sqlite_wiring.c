@@ -147,6 +147,7 @@ START_TEST(test_a_sender_fires_the_last_version_of_each_call)
     watched.is_0_8 = 0;
     if (release == BY_0_8)
         start_with_buckets(after);
+    run_what_is_due();
     ck_assert_uint_eq(strlen(firing_buckets()), strlen(after));
     restart();
     ck_assert_str_eq(firing_buckets(), in_sender);
@@ -172,6 +173,19 @@ START_TEST(test_a_start_that_is_killed_between_its_lines_turns_nothing_off)
     rig_close();
     watched.is_0_8 = 0;
     in_killed_process(start_with_first_line);
+    restart();
+    ck_assert_str_eq(firing_buckets(), "ab");
+}
+END_TEST
+
+START_TEST(test_an_unchanged_start_that_fails_between_its_lines_turns_nothing_off)
+{
+    watched.is_0_8 = 1;
+    start_with_buckets("a");
+    start_with_buckets("ba");
+    rig_close();
+    watched.is_0_8 = 0;
+    start_with_first_line();
     restart();
     ck_assert_str_eq(firing_buckets(), "ab");
 }
@@ -663,6 +677,7 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_loop_test(tcase, test_undeclared_triggers_do_not_fire_and_keep_their_progress, 0, 2);
     tcase_add_loop_test(tcase, test_a_sender_fires_the_last_version_of_each_call, 0, 3 * N_EDITS);
     tcase_add_loop_test(tcase, test_a_start_that_is_killed_between_its_lines_turns_nothing_off, 0, 3);
+    tcase_add_test(tcase, test_an_unchanged_start_that_fails_between_its_lines_turns_nothing_off);
     tcase_add_test(tcase, test_the_marks_of_a_moved_line_are_stored_after_an_outage);
     tcase_add_test(tcase, test_a_superseded_schedule_makes_up_its_run_only_after_a_rollback);
     tcase_add_test(tcase, test_a_mark_outlasts_an_update_but_not_its_trigger);
