@@ -164,6 +164,7 @@ LI_API li_status li_trigger_occur_begin(li_engine *engine, const char *kind, siz
  * in memory only. Instead, answer->refusal has the reason, and the caller must retry. The events for other triggers may have been stored, so
  * a retry can deliver duplicates to them. For a PutEvents request, the body has ErrorCode "ThrottlingException" or "InternalFailure" for
  * each such entry. Permanent errors, such as a missing function, go to the trigger's dead-letter queue as usual.
+ * A process that only sends to PostgreSQL first reads the changed triggers, at most every 100 ms, and waits for that.
  * Errors: as li_trigger_occur_begin. Threads: any, also inside a handler. Since 0.3. */
 LI_API li_status li_trigger_publish(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence, size_t occurrence_len,
                                     li_trigger_answered done, void *user, li_error *err);

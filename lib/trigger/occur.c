@@ -39,7 +39,8 @@ static li_status begin(li_engine *engine, const char *kind, size_t kind_len, con
 
     if (status != LI_OK)
         return status;
-    lii_settings_refresh_if_stale(engine);
+    if (mode != LII_RECEIPT_NONE || done == lii_published) /* the other calls must not wait for the storage */
+        lii_settings_refresh_if_stale(engine);
     status = lii_receipt_begin(engine, mode, &outer, err);
     if (status != LI_OK)
         return status;

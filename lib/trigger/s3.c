@@ -379,7 +379,8 @@ li_status lii_s3_occur(li_engine *engine, const li_s3_occurrence *occurrence, li
         status = lii_occasion_new(engine, &lii_s3_kind, NULL, 0, &o, err);
     if (status != LI_OK)
         return status;
-    lii_settings_refresh_if_stale(engine);
+    if (mode != LII_RECEIPT_NONE) /* li_s3_occur must not wait for the storage */
+        lii_settings_refresh_if_stale(engine);
     status = keep(lii_occasion_occurrence(o), &s3, err);
     if (status == LI_OK)
         status = lii_receipt_begin(engine, mode, &outer, err);

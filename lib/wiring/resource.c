@@ -221,9 +221,9 @@ li_status li_resource_find(li_engine *engine, int32_t type, const char *name, li
     status = lii_engine_check_fork(engine, err);
     if (status != LI_OK)
         return status;
-    if (type == LI_RESOURCE_TOPIC)
-        lii_settings_refresh_if_stale(engine);
     set_physical_name(engine, type, name, &found);
+    if (type == LI_RESOURCE_TOPIC && !resource_types[type].find(engine, &found))
+        lii_settings_refresh_if_stale(engine);
     if (!resource_types[type].find(engine, &found))
         return refuse_name(engine, type, name, err);
     if (lii_options_write(resource, &found, sizeof found) != LI_OK)

@@ -231,21 +231,21 @@ END_TEST
 START_TEST(test_a_sender_that_has_stored_nothing_follows_the_triggers)
 {
     li_engine *sender = open_process();
+    const li_member message[] = { li_member_text("topic", "arn:aws:sns:us-east-1:000000000000:paid"),
+                                  li_member_text("message", "a"), li_member_text("@stored", NULL) }; /* as C++ publishes */
     uint64_t n = 0;
 
     MUST(li_services_add(sender, &rig.err));
-    ck_assert_uint_eq(upload(sender, "pics"), 0);
+    ck_assert_int_eq(li_s3_upload(sender, "pics", "cat.jpg", 1, NULL), LI_E_NOT_FOUND);
     restart();
     MUST(li_function_on_upload(APP, "job", "pics", &rig.err));
     on_topic(APP, "paid", "");
     poll(NULL, 0, 150); /* the age at which a sender reads the changes */
     if (_i == 0)
-        n = upload(sender, "pics");
+        MUST(li_s3_upload(sender, "pics", "cat.jpg", 1, &rig.err));
     else
-        MUST(li_trigger_occur(sender, "sns", LI_Z,
-                              "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:paid\",\"message\":\"a\"}", LI_Z, &n,
-                              &rig.err));
-    ck_assert_uint_eq(n, 1);
+        MUST(li_trigger_occur_with(sender, "sns", LI_Z, message, 3, NULL, NULL, &n, &rig.err));
+    WAIT_UNTIL(li_engine_step(APP, NULL) == LI_OK && rig.n_runs == 1);
     MUST(li_engine_free(sender));
 }
 END_TEST
