@@ -382,6 +382,8 @@ static void check_second_service(int round)
 static void deploy_without_prune(void)
 {
     declare_program();
+    li_engine_drain(APP); /* so that the jobs and messages stay */
+    run_what_is_due();
     rig_close();
     make_program_current();
 }
