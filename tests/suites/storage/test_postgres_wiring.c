@@ -232,7 +232,8 @@ START_TEST(test_a_sender_that_has_stored_nothing_follows_the_triggers)
 {
     li_engine *sender = open_process();
     const li_member message[] = { li_member_text("topic", "arn:aws:sns:us-east-1:000000000000:paid"),
-                                  li_member_text("message", "a"), li_member_text("@stored", NULL) }; /* as C++ publishes */
+                                  li_member_text("message", "a"),
+                                  li_member_text("@stored", NULL) }; /* as C++ publishes */
     uint64_t n = 0;
 
     MUST(li_services_add(sender, &rig.err));
