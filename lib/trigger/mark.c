@@ -12,6 +12,7 @@ void lii_marks_add(lii_buf *marks, const li_trigger *t, uint64_t call, int is_su
     };
 
     memcpy(mark.id, t->id, sizeof mark.id);
+    mark.marked_ms = li_engine_now_ms(t->engine);
     lii_buf_add(marks, &mark, sizeof mark);
 }
 
@@ -33,6 +34,7 @@ li_store_change lii_mark_write(const lii_trigger_mark *mark, lii_buf *rows)
     lii_json_member_u64(&w, "created_ms", mark->created_ms);
     lii_json_member_u64(&w, "declared", mark->declared);
     lii_json_member_u64(&w, "call", mark->call);
+    lii_json_member_u64(&w, "marked_ms", mark->marked_ms);
     lii_json_key(&w, "superseded");
     lii_json_bool(&w, mark->is_superseded);
     lii_json_close(&w, '}');

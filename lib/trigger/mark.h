@@ -19,7 +19,8 @@ typedef struct lii_trigger_mark {
     uint64_t created_ms;
     uint32_t declared;
     int32_t is_superseded;
-    uint64_t call; /* the position of the last call that has declared the trigger, from 1 */
+    uint64_t marked_ms; /* only written: a store need not report a row that is written again with the same value */
+    uint64_t call;      /* the position of the last call that has declared the trigger, from 1 */
 } lii_trigger_mark;
 
 /* A list of marks is a lii_buf of lii_trigger_mark. Its status reports a failed allocation. */

@@ -140,9 +140,9 @@ static void choose_firing(const lii_swap *swap)
     for (size_t i = 0; i < swap->n_added; i++) {
         li_trigger *t = swap->added[i].trigger;
         const li_trigger *old = swap->added[i].old;
-        int is_new = !old || old->declared != t->declared;
 
-        t->is_successor |= is_new;
+        if (!old || old->declared != t->declared)
+            t->is_successor = 1;
         if (!is_contested(r, t))
             continue;
         t->is_successor = 1;
