@@ -93,11 +93,10 @@ static std::string start_in_cpp(const table_row *row)
     return wiring_of(jobs);
 }
 
-int main(int argc, char **argv)
+static void compare_rows(const char *guide_path)
 {
-    assert(argc == 2);
     std::ostringstream guide;
-    guide << std::ifstream(argv[1]).rdbuf();
+    guide << std::ifstream(guide_path).rdbuf();
     const std::string plain = start_in_cpp(nullptr);
     assert(start_in_c(nullptr) == plain);
 
@@ -110,4 +109,16 @@ int main(int argc, char **argv)
         assert(start_in_c(nullptr) == plain);
         assert(start_in_cpp(nullptr) == plain);
     }
+}
+
+int main(int argc, char **argv)
+{
+    assert(argc == 2);
+    try {
+        compare_rows(argv[1]);
+    } catch (const std::exception &failure) {
+        std::cerr << failure.what() << "\n";
+        return 1;
+    }
+    std::cout << "the guide's C calls store what C++ stores\n";
 }
