@@ -1,4 +1,8 @@
-/* log.h - get the messages of the library itself. Without a logger it is silent (REL-41), except for a consumer (consume.h).
+/* log.h - get the messages of the library itself.
+ *
+ * Without a logger, an engine on a real clock prints only lost work to the standard error (REL-41), such as an event or job that
+ * fails for good, a discarded record, or what is still in memory when the engine ends. It prints at most one line a second for each
+ * kind, and counts the others. A consumer also prints its warnings (consume.h). A logger whose ops is NULL turns all of that off.
  *
  * LI_LOG_WARN is what an operator has to know: an event did not succeed or cannot be read, the queue refuses events or takes them
  * again, a trigger does not do what it says. LI_LOG_INFO has the lines of handlers, and what a queue says when it is opened. */

@@ -7,6 +7,7 @@
 #include "engine/feeder.h"
 #include "engine/function/index.h"
 #include "engine/settings/rows.h"
+#include "engine/unstored.h"
 
 #include <stdio.h>
 
@@ -345,7 +346,10 @@ static li_status start_parts(li_engine *engine, li_engine_options *o, li_error *
     lii_random_seed(&engine->random.random, engine->seed);
     engine->id_stream = engine->seed ^ UINT64_C(0x6A09E667F3BCC909);
     status = take_backends(engine, o, err);
-    return status == LI_OK ? open_backends(engine, o->seed == 0, err) : status;
+    if (status == LI_OK)
+        status = open_backends(engine, o->seed == 0, err);
+    lii_loss_flush(engine); /* the queue may have found damaged events, and a failed engine gets no other chance */
+    return status;
 }
 
 /* ---- what the store has of the layers above */
@@ -462,12 +466,11 @@ static uint64_t drop_lane(li_engine *engine, uint32_t number)
     return n_dropped;
 }
 
-/* Drops the events of a queue in memory, and logs their number. After li_engine_discard, some may be leased. A test often ends with events
- * left, so a virtual clock gets no warning. */
+/* Drops the events of a queue in memory, and reports their number. After li_engine_discard, some may be leased. */
 static void drop_waiting(li_engine *engine)
 {
     li_queue_stats stats = { .size = sizeof stats };
-    unsigned long long n_lost = 0;
+    uint64_t n_lost = 0;
     size_t i;
 
     if (engine->queue_ops.caps & LI_QUEUE_DURABLE)
@@ -478,9 +481,7 @@ static void drop_waiting(li_engine *engine)
         n_lost = stats.leased - engine->locked.unsettled.n;
     for (i = 0; i < engine->locked.lanes.n; i++)
         n_lost += drop_lane(engine, (uint32_t)i);
-    if (n_lost > 0)
-        lii_log(engine->logger, engine->is_virtual ? LI_LOG_INFO : LI_LOG_WARN,
-                "dropped %llu unfinished %s, because the engine has ended and its queue is in memory", n_lost, n_lost == 1 ? "event" : "events");
+    lii_unstored_report_events(engine, n_lost);
 }
 
 /* Whether the engine has steps, threads, deliveries, leased events, or handlers that run or are pending. A pending handler that has timed out
@@ -559,6 +560,7 @@ static void take_apart(li_engine *engine)
         continue;
     lii_offers_clear_locked(engine);
     pthread_mutex_unlock(&engine->lock);
+    lii_unstored_report_sources(engine);
     for (i = LII_REGISTRY_COUNT - 1; i >= 0; i--)
         if (engine->locked.registries.all[i])
             engine->locked.registries.free[i](engine->locked.registries.all[i]);
@@ -575,6 +577,7 @@ static void take_apart(li_engine *engine)
     store_self = engine->store;
     queue.close(queue_self);
     store.close(store_self);
+    lii_loss_flush(engine);
     lii_functions_free(engine);
     lii_lanes_free(engine);
     lii_resources_free(engine);

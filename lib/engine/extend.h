@@ -11,6 +11,7 @@
 #include "base/quarantine.h"
 #include "base/buf.h"
 #include "base/heap.h"
+#include "engine/base/loss.h"
 #include "engine/base/outage.h"
 
 li_status lii_engine_check_fork(const li_engine *engine, li_error *err); /* LI_E_FORKED in a child; before any lock */

@@ -462,6 +462,23 @@ uint64_t lii_local_queue_take_expired(li_local_queue *q)
     return q->n_expired > 0 ? atomic_exchange(&q->n_expired, 0) : 0;
 }
 
+void lii_local_queue_count_mapping(li_local_queue *q, int change)
+{
+    atomic_fetch_add(&q->n_mappings, change);
+}
+
+uint64_t lii_local_queue_unstored(li_local_queue *q)
+{
+    uint64_t n;
+
+    if (q->host.store || q->host.cluster.ops)
+        return 0;
+    pthread_mutex_lock(&q->lock);
+    n = q->locked.count;
+    pthread_mutex_unlock(&q->lock);
+    return n;
+}
+
 static uint64_t next_ms(li_local_queue *q, int is_now_if_ready)
 {
     uint64_t now_ms = lii_local_now(q), next;

@@ -71,6 +71,13 @@ typedef struct lii_processes {
     uint64_t next_warning_ns;
 } lii_processes;
 
+/* The rate limit of the lines about one kind of loss (base/loss.c). */
+typedef struct lii_loss_limit {
+    lii_timer timer;             /* first, so that its function finds the limit; it prints n_left_out */
+    uint64_t next_line_ns;
+    uint64_t n_left_out;
+} lii_loss_limit;
+
 /* Why no call takes the fast path (wait_fast.c), and no event (attempt_fast.c); a bit belongs to its cause. */
 enum { LII_DETOUR_SAMPLES = 1,   /* there is a metrics sink */
        LII_DETOUR_LISTENER = 2,  /* the journal has one */
@@ -96,7 +103,7 @@ struct li_engine {
     /* What the engine was made with. Set once by engine.c, read by all. */
     li_allocator allocator;      /* the gate of base/faults.c before inner */
     li_clock *clock;
-    const li_logger *logger;
+    _Atomic(const li_logger *) logger; /* li_engine_serve replaces NULL while workers run, so keep no copy */
     const li_codec *codec;
 
     /* What each call reads, apart from the line that taking the lock writes. */
@@ -296,6 +303,7 @@ struct li_engine {
             uint64_t (*count[LII_REGISTRY_COUNT])(void *registry);
             void (*removed[LII_REGISTRY_COUNT])(void *registry, const char *function);
             void (*stopped[LII_REGISTRY_COUNT])(void *registry);
+            void (*unstored[LII_REGISTRY_COUNT])(void *registry, lii_unstored *unstored);
             void (*queue_changed)(void *mappings, const li_local_queue *queue);
         } registries;
         struct {                 /* event/idempotency.c */
@@ -330,6 +338,10 @@ struct li_engine {
         lii_table record_lanes;  /* event/undelivered.c: by their numbers in the queue */
         int64_t n_awaited;       /* stop.c: callers that wait for the end of a durable execution */
         int is_queue_stopping;   /* stop.c: a thread is ending the threads of the queue */
+        struct {                 /* base/loss.c, unstored.c; by lii_loss_kind */
+            lii_loss_limit limits[LII_N_LOSS_KINDS];
+            uint64_t n_unstored[LII_N_LOSS_KINDS]; /* in the last report of work that is only in memory */
+        } losses;
         li_metrics sums;         /* all rooms add to it */
     } locked;
     pthread_cond_t work;             /* lock: something to do */

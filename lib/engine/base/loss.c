@@ -1,0 +1,138 @@
+/* loss.c - reports each loss of accepted work to the logger, or else to the standard error. See loss.h.
+ *
+ * The standard error gets at most one line a second for each kind. The next line says how many losses were left out.
+ * If none follows, a timer prints that number, or the end of the engine does. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "engine/base/timers.h"
+
+enum { LOSS_TEXT_SIZE = 3072 };
+
+typedef struct loss_rule {
+    const char *what;
+    int is_info_in_tests; /* it is routine on a virtual clock, and gets LI_LOG_INFO there */
+    int limits_logger;    /* it can recur with each send, so the rate limit also applies to a logger */
+} loss_rule;
+
+static const loss_rule loss_rules[LII_N_LOSS_KINDS] = {
+    [LII_LOSS_EVENT] = { .what = "events that have failed for good" },
+    [LII_LOSS_FAILED_JOB] = { .what = "jobs that have failed for good" },
+    [LII_LOSS_DELETED] = { .what = "dropped events of deleted functions" },
+    [LII_LOSS_UNREADABLE] = { .what = "stored events that cannot be read" },
+    [LII_LOSS_OLDEST_FAILED] = { .what = "discarded failed events" },
+    [LII_LOSS_DELIVERY] = { .what = "discarded destination records and dead letters" },
+    [LII_LOSS_TRIGGER_EVENT] = { .what = "lost events of triggers" },
+    [LII_LOSS_MAPPING_RECORDS] = { .what = "records that mappings have discarded or skipped" },
+    [LII_LOSS_IGNORED_FAILURES] = { .what = "failed records that mappings do not retry" },
+    [LII_LOSS_EXPIRED] = { .what = "expired messages and records", .is_info_in_tests = 1, .limits_logger = 1 },
+    [LII_LOSS_UNSTORED_EVENTS] = { .what = "dropped unfinished events", .is_info_in_tests = 1 },
+    [LII_LOSS_UNSTORED_MESSAGES] = { .what = "dropped messages of local queues", .is_info_in_tests = 1 },
+    [LII_LOSS_UNSTORED_RECORDS] = { .what = "dropped records of local streams and topics", .is_info_in_tests = 1 },
+};
+
+static const li_logger *logger_or_stderr(const li_engine *engine)
+{
+    const li_logger *logger = engine->logger;
+
+    return logger ? logger : li_logger_stderr();
+}
+
+/* Starts a second without lines of this kind. Returns how many losses were left out before it. */
+static uint64_t begin_quiet_second_locked(lii_loss_limit *limit, uint64_t now_ns)
+{
+    uint64_t n_left_out = limit->n_left_out;
+
+    limit->n_left_out = 0;
+    limit->next_line_ns = now_ns + LI_SECOND_NS;
+    return n_left_out;
+}
+
+static void left_out_timer_run(lii_timer *timer);
+
+/* The timer comes a second after the next line is allowed, so that a steady stream of losses keeps printing examples.
+ * If it cannot be set, a later line or lii_loss_flush has the number. */
+static void await_left_out_locked(li_engine *engine, lii_loss_limit *limit)
+{
+    if (engine->is_freeing)
+        return;
+    if (!limit->timer.run) {
+        limit->timer.run = left_out_timer_run;
+        limit->timer.user = engine;
+        limit->timer.is_passive = 1;
+    }
+    lii_timer_set_locked(engine, &limit->timer, limit->next_line_ns + LI_SECOND_NS);
+}
+
+static void print_left_out(li_engine *engine, lii_loss_kind kind)
+{
+    lii_loss_limit *limit = &engine->locked.losses.limits[kind];
+    uint64_t n_left_out = 0;
+
+    pthread_mutex_lock(&engine->lock);
+    if (limit->n_left_out > 0)
+        n_left_out = begin_quiet_second_locked(limit, lii_now_ns(engine));
+    pthread_mutex_unlock(&engine->lock);
+    if (n_left_out > 0)
+        lii_log(logger_or_stderr(engine), LI_LOG_WARN, "%s: %llu more since the last such line", loss_rules[kind].what,
+                (unsigned long long)n_left_out);
+}
+
+static void left_out_timer_run(lii_timer *timer)
+{
+    li_engine *engine = timer->user;
+    const lii_loss_limit *limit = (const lii_loss_limit *)(void *)timer;
+
+    print_left_out(engine, (lii_loss_kind)(limit - engine->locked.losses.limits));
+}
+
+void lii_loss_flush(li_engine *engine)
+{
+    for (int kind = 0; kind < LII_N_LOSS_KINDS; kind++)
+        print_left_out(engine, (lii_loss_kind)kind);
+}
+
+static void print_limited(li_engine *engine, const lii_loss *loss, const char *text)
+{
+    lii_loss_limit *limit = &engine->locked.losses.limits[loss->kind];
+    uint64_t now_ns = lii_now_ns(engine);
+    uint64_t n_left_out;
+
+    pthread_mutex_lock(&engine->lock);
+    if (now_ns < limit->next_line_ns) {
+        if (limit->n_left_out == 0)
+            await_left_out_locked(engine, limit);
+        limit->n_left_out += loss->count;
+        pthread_mutex_unlock(&engine->lock);
+        return;
+    }
+    n_left_out = begin_quiet_second_locked(limit, now_ns);
+    pthread_mutex_unlock(&engine->lock);
+    if (n_left_out > 0)
+        lii_log(logger_or_stderr(engine), LI_LOG_WARN, "%s (and %llu more since the last such line)", text,
+                (unsigned long long)n_left_out);
+    else
+        lii_log(logger_or_stderr(engine), LI_LOG_WARN, "%s", text);
+}
+
+void lii_loss_report(li_engine *engine, const lii_loss *loss, const char *format, ...)
+{
+    const loss_rule *rule = &loss_rules[loss->kind];
+    const li_logger *logger = engine->logger;
+    char text[LOSS_TEXT_SIZE];
+    va_list arguments;
+
+    if (loss->count == 0)
+        return;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    if (loss->is_logged)
+        return;
+    if (engine->is_virtual)
+        lii_log(logger, rule->is_info_in_tests ? LI_LOG_INFO : LI_LOG_WARN, "%s", text);
+    else if (logger && !rule->limits_logger)
+        lii_log(logger, LI_LOG_WARN, "%s", text);
+    else
+        print_limited(engine, loss, text);
+}
