@@ -181,7 +181,8 @@ enum { LI_STATUS_MAP(LI_STATUS_ENUM) LI_STATUS_END_ = 1 };
 enum { LI_DETAIL_MAP(LI_DETAIL_ENUM) LI_DETAIL_END_ };
 #undef LI_DETAIL_ENUM
 
-/* What went wrong, in the caller's storage. Filled only when a call fails; untouched otherwise. */
+/* What went wrong, in the caller's storage. Filled only when a call fails; untouched otherwise.
+ * Initialize it with LI_ERROR_INIT, or with zeros. */
 typedef struct li_error {
     size_t size;         /* bytes, as the caller was compiled */
     li_status status;    /* as returned */

@@ -8,7 +8,32 @@
 #include "base/slice.h"
 #include "base/utf8.h"
 
-#define HAS(err, member) ((err)->size >= offsetof(li_error, member) + sizeof (err)->member)
+#define END_OF(member) (offsetof(li_error, member) + sizeof ((li_error *)NULL)->member)
+#define HAS(err, member) (usable_size(err) >= END_OF(member))
+
+/* Returns how many bytes of err may be written. A struct that was set to zero counts as one of release 0.1, which ends with its
+ * text, because no program has a smaller one. */
+static size_t usable_size(const li_error *err)
+{
+    if (!err || err->size > 4096)
+        return 0;
+    return err->size == 0 ? END_OF(text) : err->size;
+}
+
+int lii_error_has_text(const li_error *err)
+{
+    return HAS(err, text);
+}
+
+void lii_error_copy(li_error *err, const li_error *from)
+{
+    size_t size = usable_size(err);
+
+    if (size > sizeof *from)
+        size = sizeof *from;
+    if (size > sizeof err->size)
+        memcpy((char *)err + sizeof err->size, (const char *)from + sizeof err->size, size - sizeof err->size);
+}
 
 static void put_subject(li_error *err, const char *subject, size_t subject_len)
 {
@@ -34,7 +59,7 @@ static void put_text(li_error *err, const char *format, va_list args)
 static li_status fill(li_error *err, li_status status, int32_t detail, const char *subject, size_t subject_len, const char *format,
                       va_list args)
 {
-    if (err == NULL || err->size < sizeof err->size || err->size > 4096)
+    if (err == NULL)
         return status;
     if (HAS(err, status))
         err->status = status;
@@ -76,7 +101,7 @@ li_status lii_error(li_error *err, li_status status, int32_t detail, const char 
 
 void lii_fail_at(li_error *err, uint64_t offset, uint32_t line, uint32_t column)
 {
-    if (err == NULL || !HAS(err, column) || err->size > 4096)
+    if (err == NULL || !HAS(err, column))
         return;
     err->offset = offset;
     err->line = line;

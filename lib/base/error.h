@@ -5,7 +5,7 @@
 #include <lambdainvoke/status.h>
 
 /* err may be NULL. subject (len may be LI_Z, ptr NULL) is cut to fit; the text is formatted, cut, and always ends in NUL.
- * Only members within err->size are written. Returns status. */
+ * Only members within err->size are written; a size of 0 stands for the struct of release 0.1. Returns status. */
 li_status lii_fail(li_error *err, li_status status, int32_t detail, const char *subject, size_t subject_len,
                    const char *format, ...) __attribute__((format(printf, 6, 7)));
 
@@ -15,6 +15,11 @@ li_status lii_error(li_error *err, li_status status, int32_t detail, const char 
 
 /* Of a subject that the format names, with its one "%.*s". */
 li_status lii_blame(li_error *err, li_status status, int32_t detail, li_slice subject, const char *format);
+
+/* Passes one of our own errors on to the caller. err may be NULL, and keeps its size. */
+void lii_error_copy(li_error *err, const li_error *from);
+/* Returns 1 if err is not NULL, and has all members up to its text. */
+int lii_error_has_text(const li_error *err);
 
 /* With the text that the status has by itself. */
 li_status lii_failed(li_error *err, li_status status);

@@ -4,6 +4,7 @@
  * be a secret, and the spans may overlap. Hiding too much is better than hiding too little. */
 #include "base/redact.h"
 #include "base/ascii.h"
+#include "base/error.h"
 #include "base/os.h"
 
 #include <string.h>
@@ -235,7 +236,7 @@ void li_uri_redact(char *text, size_t size, const char *uri, size_t uri_len)
 
 li_status lii_redact_error(li_error *err, li_status status, li_slice uri)
 {
-    if (status == LI_OK || !err || err->size < sizeof *err || err->size > 4096)
+    if (status == LI_OK || !lii_error_has_text(err))
         return status;
     /* a third-party part may not have filled them */
     err->text[sizeof err->text - 1] = err->subject[sizeof err->subject - 1] = '\0';

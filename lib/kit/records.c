@@ -150,6 +150,6 @@ li_status lii_kit_check_records(lii_kit *kit, li_error *err)
     li_function_each(kit->engine, NULL, 0, SIZE_MAX, warn_of_paused_events, kit);
     if (stuck.status == LI_OK)
         return status;
-    lii_options_write(err, &stuck, sizeof stuck);
+    lii_error_copy(err, &stuck);
     return stuck.status;
 }

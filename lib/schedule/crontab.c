@@ -4,6 +4,7 @@
  * Adding a year is not enough: AWS counts weekdays from 1 instead of 0, and needs a ? in one of the two day fields. */
 #include <stdio.h>
 
+#include "base/error.h"
 #include "base/slice.h"
 #include "schedule/cron.h"
 #include "schedule/expression.h"
@@ -111,7 +112,7 @@ void lii_crontab_explain(li_slice e, int is_strict, li_error *err)
                                 "cron(0 3 ? * MON *); one day field must be ?, and weekday 1 is Sunday";
     crontab c = { .is_strict = is_strict, .advice = "cron requires six fields, but this has five; write " };
 
-    if (!err || err->size < sizeof *err || !split_crontab(e, &c))
+    if (!lii_error_has_text(err) || !split_crontab(e, &c))
         return;
     if (!strchr("*0123456789", c.minutes[0]))
         return;

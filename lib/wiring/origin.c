@@ -424,6 +424,6 @@ static li_status write_reservation(li_engine *engine, const lii_option *option, 
         status = displace_reservations(engine, option, (void *)all.data, all.len / sizeof(reservation), &refusal);
     lii_buf_fini(&all);
     if (status != LI_OK)
-        lii_options_write(err, &refusal, sizeof refusal);
+        lii_error_copy(err, &refusal);
     return status;
 }

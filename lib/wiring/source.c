@@ -30,7 +30,7 @@ static li_status declare_mapping(li_engine *engine, const li_mapping_spec *spec,
     if (status == LI_OK)
         return LI_OK;
     if (refusal.detail != LI_DETAIL_QUEUE_VISIBILITY || !lii_option_is_stale(engine, &timeout)) {
-        lii_options_write(err, &refusal, sizeof refusal);
+        lii_error_copy(err, &refusal);
         return status;
     }
     status = li_function_describe(engine, timeout.function, LI_Z, NULL, 0, &info, err);

@@ -105,7 +105,7 @@ static li_status submit_unique(accept_waiter *w, li_error *err)
         if (status == LI_OK)
             return LI_OK;
         if (why.detail != LI_DETAIL_IDEMPOTENCY_BUSY) {
-            lii_options_write(err, &why, sizeof why);
+            lii_error_copy(err, &why);
             return status;
         }
         if (w->n > 1 && engine->queue_ops.flush) /* giving up its other keys has already moved the counter */

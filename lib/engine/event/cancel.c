@@ -101,7 +101,7 @@ static li_status add_request(li_engine *engine, const li_id *id, li_error *err)
     if (status == LI_E_CONFLICT && refresh && refresh(engine, NULL) == LI_OK)
         return lii_is_cancelled(engine, id) ? LI_OK : write_request(engine, id, 0, err);
     if (status != LI_OK)
-        lii_options_write(err, &why, sizeof why);
+        lii_error_copy(err, &why);
     return status;
 }
 
@@ -184,7 +184,7 @@ li_status li_job_cancel(li_engine *engine, const li_id *id, int32_t *was_running
     if (was_running)
         *was_running = is_running;
     if (status != LI_OK && !is_running)
-        lii_options_write(err, &why, sizeof why);
+        lii_error_copy(err, &why);
     if (!is_running)
         return status;
     status = add_request(engine, id, err);

@@ -147,7 +147,7 @@ li_status lii_failed_redrive(li_engine *engine, const li_id *id, const li_error 
     if (is_accepted && status == LI_E_CONFLICT) /* li_event_redrive treats it as a duplicate, as any send would */
         status = LI_OK;
     if (status != LI_OK) {
-        lii_options_write(err, &result.error, sizeof result.error);
+        lii_error_copy(err, &result.error);
         return status;
     }
     if (new_id)

@@ -255,7 +255,7 @@ static li_status find_target(li_engine *engine, const char *name, size_t name_le
         return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_EVENT_CONFIG_MISSING, inner.subject,
                          "%s has no event invoke config", inner.subject);
     if (status != LI_OK)
-        lii_options_write(err, &inner, sizeof inner);
+        lii_error_copy(err, &inner);
     return status;
 }
 

@@ -152,7 +152,7 @@ static li_status open_still(inspector *in, const lii_sq_outside *file, int is_le
     char *uri;
 
     if (status != LI_OK && status != LI_E_CORRUPT) {
-        lii_options_write(err, &in->log_error, sizeof in->log_error);
+        lii_error_copy(err, &in->log_error);
         return status;
     }
     if (in->log == LII_SQ_LOG_OWN) {
@@ -562,7 +562,7 @@ li_status li_sqlite_backup(const char *path, size_t path_len, const char *to, si
     if (status == LI_OK && in.log == LII_SQ_LOG_LOST)
         status = lii_sq_log_lost(&in.q, &in.beside, err);
     if (status == LI_OK && in.log_error.text[0]) {
-        lii_options_write(err, &in.log_error, sizeof in.log_error);
+        lii_error_copy(err, &in.log_error);
         status = LI_E_CORRUPT;   /* a copy of what is in front of the damage would pass for whole */
     }
     if (status == LI_OK)

@@ -381,7 +381,7 @@ static li_status start_outbox(lii_outbox *box, li_slice path, li_error *err)
                     "copy of SQLite; with this system or VFS, that drops their locks and can corrupt the database");
     status = lii_outbox_connect(box, &why);
     if (status != LI_OK && status != LI_E_BUSY) { /* a poll finishes what a lock has prevented */
-        lii_options_write(err, &why, sizeof why);
+        lii_error_copy(err, &why);
         return status;
     }
     if (lii_sq_outbox_remember(box->q, box->path) != LI_OK)

@@ -178,7 +178,7 @@ li_status lii_sq_log_look(lii_sq *q, const lii_sq_outside *file, lii_sq_log *log
     if (status == LI_E_CORRUPT)
         *kind = LII_SQ_LOG_OWN;
     if (status != LI_OK)
-        lii_options_write(err, &why, sizeof why);
+        lii_error_copy(err, &why);
     return status;
 }
 

@@ -11,6 +11,7 @@
 #include "base/base64.h"
 #include "base/buf.h"
 #include "base/error.h"
+#include "base/redact.h"
 #include "base/heap.h"
 #include "base/log.h"
 #include "base/options.h"
@@ -209,10 +210,29 @@ START_TEST(test_errors_of_an_older_caller_are_filled_up_to_their_size)
     ck_assert_int_eq(err.detail, 3);
     ck_assert_uint_eq(err.offset, 77);
     ck_assert_int_eq(err.text[0], 'q');
-    err.size = 0;
+    err.size = 3;
     lii_fail(&err, LI_E_FULL, 4, "s", 1, "text");
     ck_assert_int_eq(err.status, LI_E_IO);
     ck_assert_int_eq(li_error_init(&err, 3), LI_E_INVALID);
+}
+END_TEST
+
+START_TEST(test_an_error_that_was_set_to_zero_gets_its_text)
+{
+    li_error err = { 0 }, copy = { 0 }, older = { .size = offsetof(li_error, offset) };
+
+    lii_fail(&err, LI_E_IO, 3, "s", 1, "cannot reach amqp://u:secret@host");
+    lii_fail_at(&err, 5, 1, 6);
+    lii_redact_error(&err, LI_E_IO, lii_slice("amqp://u:secret@host", LI_Z));
+    lii_error_copy(&copy, &err);
+    ck_assert_int_eq(copy.status, LI_E_IO);
+    ck_assert_uint_eq(copy.column, 6);
+    ck_assert_ptr_nonnull(strstr(copy.text, "cannot reach"));
+    ck_assert_ptr_null(strstr(copy.text, "secret"));
+    lii_error_copy(&older, &err);
+    ck_assert_int_eq(older.detail, 3);
+    ck_assert_uint_eq(older.offset, 0);
+    ck_assert_uint_eq(older.size, offsetof(li_error, offset));
 }
 END_TEST
 
@@ -589,6 +609,7 @@ Suite *suite_base(void)
     tcase_add_test(memory, test_status_names_texts_and_retryables);
     tcase_add_test(memory, test_errors_are_cut_between_characters_and_end);
     tcase_add_test(memory, test_errors_of_an_older_caller_are_filled_up_to_their_size);
+    tcase_add_test(memory, test_an_error_that_was_set_to_zero_gets_its_text);
     tcase_add_test(data, test_ids_are_written_and_read_as_uuids);
     tcase_add_test(data, test_rel_58_one_seed_gives_one_sequence);
     tcase_add_test(data, test_buffers_keep_their_first_error);
