@@ -14,8 +14,35 @@
 extern "C" {
 #endif
 
-/* Input. Text ends in NUL and lives as long as the invocation. Threads: those of the handler. Since 0.1. */
-LI_API const char *li_invocation_get_payload(const li_invocation *invocation, size_t *len); /* not NUL-terminated */
+/* Get the payload. It does not end in NUL, unlike a record's value, so use len and never strlen. To avoid a copy, it may be the
+ * caller's own bytes. Threads: those of the handler. Since 0.1. */
+LI_API const char *li_invocation_get_payload(const li_invocation *invocation, size_t *len);
+
+/* Set the response. Inside the handler, the last call before LI_DONE takes effect. After LI_PENDING, the first call completes the
+ * invocation. respond copies the data. respond_give takes the block, and calls release(user, data) when it is no longer needed, also
+ * if the call fails. Pass NULL as release for a static block.
+ *
+ * Once the invocation is complete, LI_E_STATE is certain only if you hold a reference from li_invocation_retain. Otherwise the object
+ * may belong to a later call, whose caller gets your response. In a test, on a virtual clock and under AddressSanitizer, the engine
+ * does not use the object again. It refuses responses for about 64 more invocations and then frees it. A later response is a use
+ * after free, which AddressSanitizer and Valgrind report.
+ * Errors: LI_E_STATE it has timed out or is complete (counted as LateResults); LI_E_NOMEM, LI_E_INVALID data NULL with a length:
+ *         the invocation is still open, or (pending) fails with Runtime.OutOfMemory when nothing else is answered.
+ * Threads: any, one at a time for one invocation. Spec: INV-140, REL-44. Since 0.1. */
+LI_API li_status li_invocation_respond(li_invocation *invocation, const char *data, size_t len);
+LI_API li_status li_invocation_respond_give(li_invocation *invocation, char *data, size_t len,
+                                            void (*release)(void *user, char *data), void *user);
+
+/* Fail. The first makes the error document {"errorMessage","errorType","requestId"}; the second gives a document of your
+ * own (valid JSON; handled 1 makes X-Amz-Function-Error "Handled"). exit says that the runtime's process ended with this
+ * status (negative: killed by that signal): Runtime.ExitError, and the environment is not used again (INV-144).
+ * Inside the handler they settle nothing by themselves: return LI_FAILED. Errors, threads: as respond. Since 0.1. */
+LI_API li_status li_invocation_fail(li_invocation *invocation, const char *error_type, const char *message);
+LI_API li_status li_invocation_fail_document(li_invocation *invocation, const char *document, size_t len,
+                                             int32_t handled);
+LI_API li_status li_invocation_exit(li_invocation *invocation, int32_t status);
+
+/* Other input. Text ends in NUL and lives as long as the invocation. Threads: those of the handler. Since 0.1. */
 LI_API const char *li_invocation_get_request_id(li_invocation *invocation);
 LI_API const char *li_invocation_get_function_name(const li_invocation *invocation);
 LI_API const char *li_invocation_get_invoked_arn(li_invocation *invocation);      /* INV-129 */
@@ -56,16 +83,6 @@ LI_API const char *li_init_get_variable(li_init *init, const char *name);
  * Errors: LI_E_NOMEM. Threads: those of the handler, one at a time. Spec: INV-152, INV-706. Since 0.1. */
 LI_API li_status li_invocation_log(li_invocation *invocation, const char *text, size_t text_len);
 
-/* Answer. Inside the handler, before it returns LI_DONE, the last one counts; after LI_PENDING it completes.
- * respond copies; respond_give takes the block, which release(user, data) ends once it is no longer needed, also when the
- * call fails (release NULL: the block is static).
- * Errors: LI_E_STATE it is settled already (counted as LateResults); LI_E_NOMEM, LI_E_INVALID data NULL with a length:
- *         the invocation is still open, or (pending) fails with Runtime.OutOfMemory when nothing else is answered.
- * Threads: any, one at a time for one invocation. Spec: INV-140, REL-44. Since 0.1. */
-LI_API li_status li_invocation_respond(li_invocation *invocation, const char *data, size_t len);
-LI_API li_status li_invocation_respond_give(li_invocation *invocation, char *data, size_t len,
-                                            void (*release)(void *user, char *data), void *user);
-
 /* Give a piece of a streamed answer; done ends it: inside the handler by returning LI_DONE, after LI_PENDING by
  * li_invocation_respond(invocation, NULL, 0), or with the last piece. An empty piece sends what is known before the first. A
  * caller that streams (stream.h) gets each piece at once; one that does not gets all of them as one answer, up to
@@ -77,15 +94,6 @@ LI_API li_status li_invocation_respond_give(li_invocation *invocation, char *dat
  *         (counted as LateResults); LI_E_NOMEM; LI_E_INVALID data NULL with a length.
  * Threads: any, one at a time for one invocation. Spec: INV-166, INV-167, INV-411. Since 0.1. */
 LI_API li_status li_invocation_stream(li_invocation *invocation, const char *data, size_t len);
-
-/* Fail. The first makes the error document {"errorMessage","errorType","requestId"}; the second gives a document of your
- * own (valid JSON; handled 1 makes X-Amz-Function-Error "Handled"). exit says that the runtime's process ended with this
- * status (negative: killed by that signal): Runtime.ExitError, and the environment is not used again (INV-144).
- * Inside the handler they settle nothing by themselves: return LI_FAILED. Errors, threads: as respond. Since 0.1. */
-LI_API li_status li_invocation_fail(li_invocation *invocation, const char *error_type, const char *message);
-LI_API li_status li_invocation_fail_document(li_invocation *invocation, const char *document, size_t len,
-                                             int32_t handled);
-LI_API li_status li_invocation_exit(li_invocation *invocation, int32_t status);
 
 /* Say what becomes of the event if this attempt fails. Call either function before you fail; the last call counts.
  *

@@ -290,9 +290,9 @@ struct li_engine {
             uint32_t watch;      /* counts the changes of watched_ns */
         } timers;
         struct {                 /* environment/run.c */
-            li_invocation *first, *last;     /* settled pending ones, not yet used again */
+            li_invocation *first, *last;     /* settled ones, not yet freed or used again */
             size_t n;
-        } quarantine;
+        } quarantine[2];         /* by LII_QUARANTINE_* */
         char looping[72];        /* invocation/trace.c: the function whose loop was stopped, until that is reported */
         uint64_t id_streams;     /* environment/pool.c: given out to environments */
         li_invocation *postponed;    /* event/postponed.c, invocation/invocation.c: what is done again, oldest first */

@@ -63,7 +63,7 @@ static inline __attribute__((always_inline)) li_status end_fast(li_invocation *i
     lii_env_count(env, took_ns, 0);
     if (result)
         status = fill(result, inv, took_ns);
-    if (inv->given || lii_invocation_is_retained(inv)) {
+    if (inv->given || !lii_invocation_is_reusable(inv)) {
         lii_invocation_finish(inv);
     } else {
         env->last_used_ns = inv->end_ns;

@@ -12,6 +12,8 @@
 #include "engine/environment/environment.h"
 #include "engine/invocation/poll.h"
 
+enum { RESTING_BUFFER_MAX = 16384 };
+
 static LII_COLD void invalid_entrypoint(li_invocation *inv)
 {
     char message[256];
@@ -373,29 +375,29 @@ void lii_invocation_settle(li_invocation *inv)
         measure_execution(inv);
 }
 
-/* A pending invocation's object rests for a while, so that a second completion finds it settled and not another's. */
-static LII_COLD void rest(li_invocation *inv)
+/* Puts a settled invocation into a quarantine, where a late response finds it settled and gets LI_E_STATE. */
+static LII_COLD void rest(li_invocation *inv, int which)
 {
     li_engine *engine = inv->engine;
 
     pthread_mutex_lock(&engine->lock);
-    LII_LIST_ADD(engine->locked.quarantine.first, engine->locked.quarantine.last, inv);
-    engine->locked.quarantine.n++;
+    LII_LIST_ADD(engine->locked.quarantine[which].first, engine->locked.quarantine[which].last, inv);
+    engine->locked.quarantine[which].n++;
     pthread_mutex_unlock(&engine->lock);
 }
 
-/* Removes the oldest object from a full quarantine. Returns it if it can be used again, and otherwise NULL. */
-static LII_COLD li_invocation *take_rested(li_engine *engine)
+/* Removes the oldest object from a full quarantine. Returns it if it can be used again. Otherwise it is freed, and the result is NULL. */
+static LII_COLD li_invocation *take_rested(li_engine *engine, int which)
 {
     li_invocation *out = NULL, *fresh = NULL;
 
     pthread_mutex_lock(&engine->lock);
-    if (engine->locked.quarantine.n >= LII_QUARANTINE) {
-        out = engine->locked.quarantine.first;
-        engine->locked.quarantine.first = out->next;
-        engine->locked.quarantine.n--;
+    if (engine->locked.quarantine[which].n >= LII_QUARANTINE) {
+        out = engine->locked.quarantine[which].first;
+        engine->locked.quarantine[which].first = out->next;
+        engine->locked.quarantine[which].n--;
         out->next = NULL;
-        if (!lii_invocation_is_retained(out)) {
+        if (lii_invocation_is_reusable(out)) {
             fresh = out;
             out = NULL;
         }
@@ -409,18 +411,45 @@ static LII_COLD li_invocation *take_rested(li_engine *engine)
 static LII_COLD void leave_environment(lii_env *env)
 {
     li_engine *engine = env->function->engine;
-    li_invocation *rested = take_rested(engine);
+    li_invocation *rested = take_rested(engine, LII_QUARANTINE_PENDING);
 
     lii_invocation_attach(rested ? rested : lii_invocation_new(engine), env);
 }
 
+/* Payloads and responses can have megabytes, which a full quarantine would multiply. */
+static LII_COLD void free_if_large(lii_buf *buf)
+{
+    if (buf->cap > RESTING_BUFFER_MAX)
+        lii_buf_fini(buf);
+}
+
+/* Replaces a single-use invocation that has ended in its handler. If memory runs out, the environment keeps it, because a check for
+ * the program's mistakes must not cause a cold start. */
+static LII_COLD void replace_single_use(li_invocation *inv)
+{
+    li_engine *engine = inv->engine;
+    li_invocation *fresh = lii_invocation_new(engine);
+
+    if (!fresh)
+        return;
+    fresh->memory_used_mb = inv->memory_used_mb;
+    lii_invocation_attach(fresh, inv->env);
+    free_if_large(&inv->input);
+    free_if_large(&inv->event);
+    free_if_large(&inv->response_buf);
+    lii_invocation_free(take_rested(engine, LII_QUARANTINE_PLAIN));
+    rest(inv, LII_QUARANTINE_PLAIN);
+}
+
 LII_COLD void lii_quarantine_free(li_engine *engine)
 {
-    while (engine->locked.quarantine.first) {
-        li_invocation *inv = engine->locked.quarantine.first;
+    for (int which = LII_QUARANTINE_PENDING; which <= LII_QUARANTINE_PLAIN; which++) {
+        while (engine->locked.quarantine[which].first) {
+            li_invocation *inv = engine->locked.quarantine[which].first;
 
-        engine->locked.quarantine.first = inv->next;
-        lii_invocation_free(inv);
+            engine->locked.quarantine[which].first = inv->next;
+            lii_invocation_free(inv);
+        }
     }
 }
 
@@ -444,7 +473,9 @@ void lii_invocation_finish(li_invocation *inv)
     lii_invocation_drop_response(inv);
     if (inv->was_pending || lii_invocation_is_retained(inv)) {
         leave_environment(env);
-        rest(inv);
+        rest(inv, LII_QUARANTINE_PENDING);
+    } else if (lii_invocation_is_single_use(inv)) {
+        replace_single_use(inv);
     }
     give_back(env, kind);
 }
@@ -463,7 +494,7 @@ static LII_COLD void finish_and_tell(li_invocation *inv)
         inv->on_settled(inv);
     lii_invocation_drop_response(inv);
     lii_code_release(engine, code);
-    rest(inv);
+    rest(inv, LII_QUARANTINE_PENDING);
 }
 
 LII_COLD void lii_invocation_finish_late(li_invocation *inv, int keeps_environment)
@@ -488,10 +519,10 @@ LII_COLD void lii_invocation_finish_late(li_invocation *inv, int keeps_environme
     } else {
         env->invocation = NULL;
         lii_env_retire(env, LI_RETIRE_TIMEOUT);
-        lii_invocation_free(take_rested(engine));
+        lii_invocation_free(take_rested(engine, LII_QUARANTINE_PENDING));
     }
     lii_invocation_unpin(inv);
-    rest(inv);
+    rest(inv, LII_QUARANTINE_PENDING);
 }
 
 LII_COLD void lii_job_run(li_invocation *inv)

@@ -151,7 +151,7 @@ static void succeed(fast *f, li_invocation *inv, uint64_t took_ns)
     if (lii_journal_has_lines(engine))
         lii_journal(engine, LI_STEP_SUCCEEDED, &inv->id, lane->name, inv->header.starts,
                           li_condition_name(LI_CONDITION_SUCCESS));
-    if (inv->given || lii_invocation_is_retained(inv)) {
+    if (inv->given || !lii_invocation_is_reusable(inv)) {
         f->env = NULL;
         lii_invocation_finish(inv);
     } else {

@@ -4,17 +4,19 @@
 
 #include <lambdainvoke/process.h>
 
+#include "base/os_asan.h"
 #include "engine/base/journal.h"
 #include "engine/invocation/invocation.h"
 
 li_invocation *lii_invocation_new(li_engine *engine)
 {
     li_invocation *inv = lii_zalloc(&engine->allocator, sizeof *inv);
+    int is_single_use = engine->is_virtual || engine->harness || lii_os_has_asan();
 
     if (!inv)
         return NULL;
     inv->engine = engine;
-    atomic_init(&inv->refs, LII_REFS_OWN);
+    atomic_init(&inv->refs, is_single_use ? LII_REFS_OWN | LII_REFS_SINGLE_USE : LII_REFS_OWN);
     inv->qualifier = "";
     lii_buf_init(&inv->response_buf, &engine->allocator);
     lii_buf_init(&inv->log, &engine->allocator);
@@ -83,7 +85,8 @@ void lii_invocation_free(li_invocation *inv)
     lii_invocation_drop_response(inv);
     if (lii_invocation_is_retained(inv) && atomic_load(&inv->state) != LII_INV_SETTLED)
         lii_invocation_move(inv, LII_INV_SETTLED);
-    drop_share(inv, LII_REFS_OWN);       /* those who retain it have it to themselves, and the last of them frees it */
+    /* If it is retained, the last li_invocation_release frees it. */
+    drop_share(inv, lii_invocation_is_single_use(inv) ? LII_REFS_OWN | LII_REFS_SINGLE_USE : LII_REFS_OWN);
 }
 
 void li_invocation_retain(li_invocation *inv)

@@ -1,6 +1,7 @@
 /* invocation.h - one invocation: what its handler asks and says, its answer, its log and its trace.
  *
- * An invocation belongs to an environment and is used again and again by it. Its states (LII_INV_*):
+ * An invocation belongs to an environment, which uses it again and again. In tests and under AddressSanitizer it has a single use
+ * instead, so that a stale pointer is refused at first, and is a use after free later. Its states (LII_INV_*):
  *
  *   IDLE        nobody uses it
  *   RUNNING     its thread is in the handler
@@ -22,7 +23,11 @@
 #include "engine/function/function.h"
 
 enum { LII_POSTPONED_MS = 1000 };
-enum { LII_QUARANTINE = 64 };    /* settled pending invocations that are kept from use for a while */
+enum { LII_QUARANTINE = 64 };    /* how many settled invocations rest in each quarantine */
+
+/* There are two quarantines, so that calls which end in their handlers do not shorten the rest of a pending one. */
+enum { LII_QUARANTINE_PENDING = 0, /* it was pending, retained or abandoned */
+       LII_QUARANTINE_PLAIN };     /* any other that has a single use */
 
 enum { LII_INV_IDLE = 0, LII_INV_RUNNING, LII_INV_PENDING, LII_INV_COMPLETING, LII_INV_SIMULATED, LII_INV_SETTLED,
        LII_INV_ABANDONED, LII_INV_INITIALISING };
@@ -57,8 +62,9 @@ enum { LII_PATH_GENERAL = 0,
        LII_PATH_WAIT_FAST,       /* call/wait_fast.c */
        LII_PATH_ATTEMPT_FAST };  /* event/attempt_fast.c */
 
-/* The engine's own share in li_invocation.refs, beside those of li_invocation_retain. */
-enum { LII_REFS_OWN = 1 << 30 };
+/* The engine's own share in li_invocation.refs, beside those of li_invocation_retain. The flag for a single use is a part of that
+ * share, so that the fast paths test for both with one comparison. */
+enum { LII_REFS_OWN = 1 << 30, LII_REFS_SINGLE_USE = 1 << 29 };
 
 /* The explorer's flags of an invocation. The first four are those of LII_INVOKE_OF_BATCH, in the same order. */
 enum {
@@ -278,10 +284,21 @@ static inline int lii_invocation_is_plain(const li_invocation *inv, int32_t verd
            took_ns <= inv->code->timeout_ns && inv->response_len <= (size_t)LII_CONFIG(inv->engine, sync_response_bytes);
 }
 
-/* Whether somebody beside the engine has it. */
+/* Whether anyone other than the engine holds a reference to it. */
 static inline int lii_invocation_is_retained(const li_invocation *invocation)
 {
-    return atomic_load_explicit(&invocation->refs, memory_order_relaxed) != LII_REFS_OWN;
+    return (atomic_load_explicit(&invocation->refs, memory_order_relaxed) & ~(unsigned)LII_REFS_SINGLE_USE) != LII_REFS_OWN;
+}
+
+static inline int lii_invocation_is_single_use(const li_invocation *invocation)
+{
+    return (atomic_load_explicit(&invocation->refs, memory_order_relaxed) & LII_REFS_SINGLE_USE) != 0;
+}
+
+/* Whether it is neither retained nor for a single use. */
+static inline int lii_invocation_is_reusable(const li_invocation *invocation)
+{
+    return atomic_load_explicit(&invocation->refs, memory_order_relaxed) == LII_REFS_OWN;
 }
 
 /* Make it the innermost invocation of this thread, until lii_frame_pop. */

@@ -72,6 +72,14 @@ void lii_post_locked(li_invocation *inv)
         lii_postpone_locked(inv);
 }
 
+/* Whether its handler has ended it by returning, and the program has kept it without a reference. */
+static int is_kept_by_mistake_locked(const li_invocation *inv)
+{
+    if (atomic_load(&inv->state) != LII_INV_SETTLED || lii_invocation_is_retained(inv))
+        return 0;
+    return !inv->was_pending && inv->answer_kind != LII_ANSWER_TIMEOUT;
+}
+
 /* Discards a response that comes after the timeout or after another response, and unlocks the engine. One from inside the handler
  * is counted when the handler returns (environment/timeout.c). */
 static LII_COLD li_status refuse_response_locked(li_invocation *inv)
@@ -79,6 +87,7 @@ static LII_COLD li_status refuse_response_locked(li_invocation *inv)
     li_engine *engine = inv->engine;
     int is_inside = is_own_frame(inv);
     int is_first = atomic_load(&inv->state) == LII_INV_ABANDONED && atomic_load(&inv->has_answer) == LII_RESPONSE_NONE;
+    const li_function *misused = is_kept_by_mistake_locked(inv) ? inv->function : NULL;
 
     if (is_first)
         atomic_store(&inv->has_answer, is_inside ? LII_RESPONSE_GIVEN : LII_RESPONSE_LATE);
@@ -91,6 +100,9 @@ static LII_COLD li_status refuse_response_locked(li_invocation *inv)
         pthread_mutex_unlock(&engine->lock);
     else
         count_late_locked(inv);
+    if (misused)
+        lii_log(engine->logger, LI_LOG_WARN, "%s: discarded a response that came after the handler had ended; "
+                "a handler that responds later must return LI_PENDING", misused->name);
     return LI_E_STATE;
 }
 

@@ -2,6 +2,7 @@
 #include "support/fixture.h"
 
 #include "base/heap.h"
+#include "base/os_asan.h"
 #include "support/count.h"
 
 enum { CALLS = 100 };
@@ -270,20 +271,20 @@ START_TEST(test_p6_a_pending_timer_costs_24_bytes)
 }
 END_TEST
 
-/* A driven event: what is left is a batch's, not an event's. */
+/* The clock is real, because on a virtual one each event allocates a new invocation. */
 START_TEST(test_p5b_events_of_a_batch_share_its_locks_and_allocations)
 {
     enum { N = 64 };
     li_event_request requests[N];
     li_invoke_options o = LI_INVOKE_OPTIONS_INIT;
     counts before, few, many;
-    world w;
+    li_engine *engine;
     int i, round;
 
-    world_new(&w);
-    add_function(w.engine, "plain", quiet, NULL);
-    li_config_set(w.engine, "outcomes.events", 0, NULL);
-    li_config_set(w.engine, "journal.lines", 0, NULL);
+    ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
+    add_function(engine, "plain", quiet, NULL);
+    li_config_set(engine, "outcomes.events", 0, NULL);
+    li_config_set(engine, "journal.lines", 0, NULL);
     for (i = 0; i < N; i++) {
         const li_event_request r = LI_EVENT_REQUEST_INIT;
 
@@ -297,9 +298,9 @@ START_TEST(test_p5b_events_of_a_batch_share_its_locks_and_allocations)
         li_status status;
 
         before = counted;
-        status = li_event_submit_batch(w.engine, requests, (size_t)n, NULL, NULL, NULL, NULL);
+        status = li_event_submit_batch(engine, requests, (size_t)n, NULL, NULL, NULL, NULL);
         if (status == LI_OK)
-            status = li_engine_run_until_idle(w.engine, NULL);
+            status = li_engine_run_until_idle(engine, NULL);
         few = many;
         many.locks = counted.locks - before.locks;
         many.allocations = counted.allocations - before.allocations;
@@ -307,7 +308,8 @@ START_TEST(test_p5b_events_of_a_batch_share_its_locks_and_allocations)
     }
     ck_assert_uint_le(many.allocations, few.allocations + 1);
     ck_assert_msg(many.locks <= few.locks + 2 * N, "%zu locks for %d events, %zu for one", many.locks, N, few.locks);
-    world_free(&w);
+    check_conservation(engine);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
 }
 END_TEST
 
@@ -317,14 +319,16 @@ Suite *suite_cost(void)
     Suite *s = suite_create("cost");
     TCase *t = tcase_create("calls");
 
-    tcase_add_test(t, test_p1_a_call_by_handle_locks_and_allocates_nothing);
-    tcase_add_test(t, test_p1_an_answer_is_copied_into_memory_that_is_there);
-    tcase_add_test(t, test_p1_the_straight_way_answers_as_the_long_one);
     tcase_add_test(t, test_p1_a_call_finds_nothing_of_the_one_before);
-    tcase_add_test(t, test_p3_threads_that_meet_on_a_function_lock_nothing_after_it);
-    tcase_add_test(t, test_p5b_events_of_a_batch_share_its_locks_and_allocations);
     tcase_add_test(t, test_p6_a_pending_timer_costs_24_bytes);
-    tcase_add_test(t, test_p2_a_call_by_name_among_1000_locks_and_allocates_nothing);
+    if (!lii_os_has_asan()) {    /* there, each call allocates a new invocation */
+        tcase_add_test(t, test_p1_a_call_by_handle_locks_and_allocates_nothing);
+        tcase_add_test(t, test_p1_an_answer_is_copied_into_memory_that_is_there);
+        tcase_add_test(t, test_p1_the_straight_way_answers_as_the_long_one);
+        tcase_add_test(t, test_p3_threads_that_meet_on_a_function_lock_nothing_after_it);
+        tcase_add_test(t, test_p5b_events_of_a_batch_share_its_locks_and_allocations);
+        tcase_add_test(t, test_p2_a_call_by_name_among_1000_locks_and_allocates_nothing);
+    }
     suite_add_tcase(s, t);
     return s;
 }

@@ -424,6 +424,117 @@ START_TEST(test_li_next_tells_unknown_from_unpollable_functions)
 }
 END_TEST
 
+/* ---- stale pointers. A test's engine lets an invocation rest for 64 others, and then frees it */
+
+static int32_t forgets_pending(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    held = invocation;
+    return *(int32_t *)user;
+}
+
+static void keep_line(void *user, int32_t level, const char *text, size_t len)
+{
+    (void)level;
+    snprintf(user, 256, "%.*s", (int)len, text);
+}
+
+/* The third call of each kind takes its fast path, if it has one. */
+START_TEST(test_an_invocation_that_was_kept_after_done_does_not_respond_to_the_next_caller)
+{
+    int32_t verdict = LI_DONE;
+    li_invocation *stale;
+
+    ck_assert_int_eq(li_config_set(w.engine, "outcomes.records", 0, NULL), LI_OK);
+    add_function(w.engine, "forgets", forgets_pending, &verdict);
+    for (int i = 0; i < 3; i++) {
+        if (_i == 0)
+            begin("forgets");
+        else if (_i == 1)
+            ck_assert_int_eq(li_invoke(w.engine, "forgets", LI_Z, "{}", 2, NULL, NULL, NULL), LI_OK);
+        else
+            send_event(&w, "forgets", "{}");
+        idle();
+    }
+    stale = held;
+    verdict = LI_PENDING;
+    begin("forgets");
+    ck_assert_int_eq(li_invocation_respond(stale, "\"stale\"", LI_Z), LI_E_STATE);
+    ck_assert_int_eq(li_invocation_respond(held, "1", LI_Z), LI_OK);
+    idle();
+    ck_assert_str_eq(done_text, "1");
+    ck_assert_uint_eq(late_results(), 1);
+}
+END_TEST
+
+START_TEST(test_other_calls_do_not_shorten_the_rest_of_a_pending_invocation)
+{
+    begin("later");
+    ck_assert_int_eq(li_invocation_respond(held, "1", LI_Z), LI_OK);
+    idle();
+    for (int i = 0; i < 200; i++)
+        begin("echo");
+    ck_assert_int_eq(li_invocation_respond(held, "2", LI_Z), LI_E_STATE);
+}
+END_TEST
+
+/* An allocator that notes when one block is freed. */
+static const void *awaited_block;
+
+static void *pass_alloc(void *self, size_t size)
+{
+    (void)self;
+    return malloc(size);
+}
+
+static void *pass_realloc(void *self, void *block, size_t size)
+{
+    (void)self;
+    return realloc(block, size);
+}
+
+static void note_free(void *self, void *block)
+{
+    (void)self;
+    if (block == awaited_block)
+        awaited_block = NULL;
+    free(block);
+}
+
+START_TEST(test_an_invocation_is_freed_after_its_rest)
+{
+    static const li_allocator_ops allocator_ops = { sizeof allocator_ops, 1, 0, "noting", pass_alloc, pass_realloc, note_free };
+    static const li_allocator allocator = { &allocator_ops, NULL };
+    static const li_logger_ops logger_ops = { sizeof logger_ops, 1, 0, "last line", keep_line };
+    static char line[256];
+    static const li_logger logger = { &logger_ops, line };
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    int32_t verdict = _i ? LI_PENDING : LI_DONE;
+
+    ck_assert_int_eq(li_engine_free(w.engine), LI_OK);
+    line[0] = '\0';
+    options.clock = w.clock;
+    options.allocator = &allocator;
+    options.logger = &logger;
+    ck_assert_int_eq(li_engine_new(&w.engine, &options, NULL), LI_OK);
+    add_function(w.engine, "forgets", forgets_pending, &verdict);
+    for (int i = 0; i <= 64; i++) {
+        begin("forgets");
+        ck_assert_ptr_ne(held, awaited_block);
+        if (i == 0)
+            awaited_block = held;
+        if (i < 64)
+            ck_assert_ptr_nonnull(awaited_block);
+        if (verdict == LI_PENDING)
+            ck_assert_int_eq(li_invocation_respond(held, "1", LI_Z), LI_OK);
+        idle();
+    }
+    ck_assert_ptr_null(awaited_block);
+    ck_assert_int_eq(li_invocation_respond(held, "2", LI_Z), LI_E_STATE);
+    ck_assert_int_eq(strstr(line, "must return LI_PENDING") != NULL, verdict == LI_DONE);
+}
+END_TEST
+
 Suite *suite_pending(void);
 Suite *suite_pending(void)
 {
@@ -444,6 +555,9 @@ Suite *suite_pending(void)
     tcase_add_test(t, test_an_engine_may_be_freed_as_soon_as_the_answer_of_another_thread_is_there);
     tcase_add_test(t, test_a_callee_that_goes_pending_inside_a_driven_handler_would_block);
     tcase_add_test(t, test_a_retained_invocation_may_be_touched_after_its_completion);
+    tcase_add_loop_test(t, test_an_invocation_that_was_kept_after_done_does_not_respond_to_the_next_caller, 0, 3);
+    tcase_add_test(t, test_other_calls_do_not_shorten_the_rest_of_a_pending_invocation);
+    tcase_add_loop_test(t, test_an_invocation_is_freed_after_its_rest, 0, 2);
     suite_add_tcase(suite, t);
     t = tcase_create("poll");
     tcase_add_checked_fixture(t, set_up, tear_down);
