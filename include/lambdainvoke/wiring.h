@@ -49,17 +49,24 @@ enum {
     LI_OPTION_RETRIES = 4,
     LI_OPTION_MAX_AGE_S = 5,
     LI_OPTION_ON_SUCCESS = 6, /* takes a target */
-    LI_OPTION_ON_FAILURE = 7  /* takes a target */
+    LI_OPTION_ON_FAILURE = 7, /* takes a target */
+    LI_OPTION_BACKOFF_MS = 8, /* as in li_event_config, like the next two. It removes the cap. Since 0.9 */
+    LI_OPTION_JITTER_PERCENT = 9,
+    LI_OPTION_BACKOFF_MAX_MS = 10 /* the cap; set it after LI_OPTION_BACKOFF_MS */
 };
 
 /* Change one setting of a function or of its event invoke config, and keep the others.
  *   number  the value; 0 for an option that takes a target
- *   target  an ARN or a registered destination; NULL for the other options
+ *   target  an ARN, a registered destination, or the name of a local queue, topic or function. A dead-letter target
+ *           cannot be a function. NULL for the other options
+ * Errors: LI_E_VALIDATION the number is out of range, or the name is that of no resource or of several.
  * Since 0.8. */
 LI_API li_status li_function_set_option(li_engine *engine, const char *function, int32_t option, int64_t number,
                                         const char *target, li_error *err);
 
-/* Replace a function's event invoke config. Unlike li_event_config_put, this is a declaration. Since 0.8. */
+/* Replace a function's whole event invoke config. This removes the retries, maximum age, backoff and destinations that
+ * were set before and that config does not have. To change one of them, call li_function_set_option.
+ * Unlike li_event_config_put, this is a declaration. Since 0.8. */
 LI_API li_status li_function_configure(li_engine *engine, const char *function, const li_event_config *config,
                                        li_error *err);
 

@@ -223,6 +223,7 @@ struct lii_arn;
 int lii_engine_owns(const li_engine *engine, const struct lii_arn *arn);  /* it is of the engine's region and account */
 lii_target_entry *lii_destination_find(li_engine *engine, const char *target, li_status *status);
 int lii_destination_is_local_queue(li_engine *engine, const char *target); /* flushing the engine's queue completes a put */
+int lii_destination_exists(li_engine *engine, const char *target, size_t len);
 int lii_destination_is_missing(li_engine *engine, const char *target); /* a record for it would fail now. This creates no queue */
 void lii_destination_release(li_engine *engine, lii_target_entry *entry);
 /* Hand it a record, once: nothing is tried again. LI_OK: done is called, now or later; the record is borrowed until then. */
@@ -427,7 +428,10 @@ li_status lii_function_share_handler(li_engine *engine, const char *name, const 
 void lii_function_unbind(li_engine *engine, const char *name);
 
 /* The settings of a function that li_engine_prune can reset: the LI_OPTION_* of wiring.h, and these. */
-enum { LII_OPTION_BACKOFF = LI_OPTION_ON_FAILURE + 1, LII_OPTION_JITTER, LII_OPTION_VARIABLE, LII_OPTION_COUNT };
+enum { LII_OPTION_BACKOFF = LI_OPTION_BACKOFF_MS, /* with its cap, so LI_OPTION_BACKOFF_MAX_MS is no setting of its own */
+       LII_OPTION_JITTER = LI_OPTION_JITTER_PERCENT,
+       LII_OPTION_VARIABLE,
+       LII_OPTION_COUNT };
 #define LII_OPTION_BIT(option) (UINT32_C(1) << (option))
 /* What this run has given a function other than by short calls (settings/baseline.c). */
 typedef struct lii_baseline {

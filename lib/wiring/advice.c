@@ -64,7 +64,7 @@ void lii_advise_on_config(li_engine *engine, const char *function, const lii_opt
 {
     char text[ADVICE_SIZE];
 
-    for (int32_t which = LI_OPTION_RETRIES; which <= LI_OPTION_ON_FAILURE; which++) {
+    for (int32_t which = LI_OPTION_RETRIES; which <= LII_OPTION_JITTER; which++) {
         const char *name = lii_option_names[which];
         int64_t n_calls = count_fact(engine, function, name, 0);
 

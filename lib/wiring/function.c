@@ -188,23 +188,93 @@ static li_status find_to_configure(li_engine *engine, const char *function, li_r
     return status == LI_OK ? li_resource_find(engine, LI_RESOURCE_FUNCTION, function, found, err) : status;
 }
 
+static li_status check_option_arguments(int32_t which, int64_t number, const char *target, li_error *err)
+{
+    int takes_target = which == LI_OPTION_DEAD_LETTER || which == LI_OPTION_ON_SUCCESS || which == LI_OPTION_ON_FAILURE;
+    const char *name;
+
+    if (which < LI_OPTION_TIMEOUT_MS || which > LI_OPTION_BACKOFF_MAX_MS)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "option", "option must be an LI_OPTION_*, but is %d",
+                         which);
+    name = which == LI_OPTION_BACKOFF_MAX_MS ? "backoff_max" : lii_option_names[which];
+    if (takes_target ? !target || number != 0 : target != NULL)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "target", "the option %s needs %s", name,
+                         takes_target ? "a target, and the number 0" : "a number, and NULL as the target");
+    if (which >= LI_OPTION_BACKOFF_MS && number < 0)
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "number", "the option %s must be 0 or more, but is %lld",
+                         name, (long long)number);
+    return LI_OK;
+}
+
+/* A backoff and its cap are stored and pruned as one setting. This turns an option for the cap into one for both. */
+static li_status join_cap_to_backoff(li_engine *engine, lii_option *option, li_error *err)
+{
+    li_event_config_info info = { .size = sizeof info };
+
+    if (li_event_config_get(engine, option->function, LI_Z, NULL, 0, &info, NULL) != LI_OK || info.backoff_ms == 0)
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, option->function,
+                         "%s has no backoff; set LI_OPTION_BACKOFF_MS before LI_OPTION_BACKOFF_MAX_MS",
+                         option->function);
+    option->which = LII_OPTION_BACKOFF;
+    option->cap = option->number;
+    option->number = info.backoff_ms;
+    return LI_OK;
+}
+
+/* The empty target removes a destination. A registered destination takes precedence over a resource of its name. */
+static int is_resource_name(li_engine *engine, const char *target)
+{
+    if (!target[0] || strncmp(target, "arn:", 4) == 0 || strstr(target, "://"))
+        return 0;
+    return !lii_destination_exists(engine, target, strlen(target));
+}
+
+/* Finds the only queue, topic or function of this name. The errors have the status and the detail that the long calls
+ * give a target that is no ARN. */
+static li_status find_named_target(li_engine *engine, int32_t which, const char *name, li_resource *found,
+                                   li_error *err)
+{
+    static const int32_t types[] = { LI_RESOURCE_QUEUE, LI_RESOURCE_TOPIC, LI_RESOURCE_FUNCTION };
+    int takes_function = which != LI_OPTION_DEAD_LETTER;
+    size_t n_types = takes_function ? 3 : 2;
+
+    for (size_t i = 0; i < n_types; i++) {
+        li_resource one = LI_RESOURCE_INIT;
+
+        if (li_resource_find(engine, types[i], name, &one, NULL) != LI_OK)
+            continue;
+        if (found->arn[0])
+            return lii_error(err, LI_E_VALIDATION, LI_DETAIL_DESTINATION_ARN, name,
+                             "%s: the name is ambiguous; pass the ARN from li_resource_find, such as %s or %s",
+                             lii_option_names[which], found->arn, one.arn);
+        *found = one;
+    }
+    if (found->arn[0])
+        return LI_OK;
+    return lii_error(err, LI_E_VALIDATION, LI_DETAIL_DESTINATION_ARN, name,
+                     "%s: \"%.80s\" is neither an ARN nor a registered destination, and no %s has that name; "
+                     "add it first",
+                     lii_option_names[which], name, takes_function ? "queue, topic or function" : "queue or topic");
+}
+
 li_status li_function_set_option(li_engine *engine, const char *function, int32_t which, int64_t number,
                                  const char *target, li_error *err)
 {
     li_resource found = LI_RESOURCE_INIT;
+    li_resource named = LI_RESOURCE_INIT;
     lii_option option = { .function = found.name, .which = which, .number = number };
-    int takes_target = which == LI_OPTION_DEAD_LETTER || which == LI_OPTION_ON_SUCCESS || which == LI_OPTION_ON_FAILURE;
-    li_status status;
+    li_status status = check_option_arguments(which, number, target, err);
 
-    if (which < LI_OPTION_TIMEOUT_MS || which > LI_OPTION_ON_FAILURE)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "option", "option must be an LI_OPTION_*, but is %d",
-                         which);
-    if (takes_target ? !target || number != 0 : target != NULL)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "target", "the option %s needs %s", lii_option_names[which],
-                         takes_target ? "a target, and the number 0" : "a number, and NULL as the target");
+    if (status == LI_OK)
+        status = find_to_configure(engine, function, &found, err);
+    if (status == LI_OK && which == LI_OPTION_BACKOFF_MAX_MS)
+        status = join_cap_to_backoff(engine, &option, err);
+    if (status == LI_OK && target && is_resource_name(engine, target)) {
+        status = find_named_target(engine, which, target, &named, err);
+        target = named.arn;
+    }
     if (target)
         option.text = lii_slice(target, LI_Z);
-    status = find_to_configure(engine, function, &found, err);
     if (status == LI_OK)
         status = lii_options_declare(engine, &option, 1, NULL, err);
     if (status == LI_OK)

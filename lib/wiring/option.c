@@ -159,7 +159,7 @@ static int64_t read_event_option(li_engine *engine, const lii_option *option)
     return lii_option_checksum(&values[option->which]);
 }
 
-/* The backoff and the jitter are written only as part of a whole config. */
+/* Changes one setting of the event invoke config, and creates the config if there is none. */
 static li_status write_event_option(li_engine *engine, const lii_option *option, li_error *err)
 {
     li_event_config config = LI_EVENT_CONFIG_INIT;
@@ -170,8 +170,14 @@ static li_status write_event_option(li_engine *engine, const lii_option *option,
         config.max_age_s = option->number;
     else if (option->which == LI_OPTION_ON_SUCCESS)
         config.on_success = option->text;
-    else
+    else if (option->which == LI_OPTION_ON_FAILURE)
         config.on_failure = option->text;
+    else if (option->which == LII_OPTION_JITTER)
+        config.jitter_percent = option->number;
+    if (option->which == LII_OPTION_BACKOFF) {
+        config.backoff_ms = option->number;
+        config.backoff_max_ms = option->cap;
+    }
     if (read_event_option(engine, option) == 0)
         return li_event_config_put(engine, option->function, LI_Z, NULL, 0, &config, NULL, err);
     return li_event_config_update(engine, option->function, LI_Z, NULL, 0, &config, NULL, err);

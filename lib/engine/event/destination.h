@@ -20,7 +20,6 @@ struct lii_target_entry {
 };
 
 int lii_destination_is_skipped(const lii_target_entry *entry); /* it is a callback, and the closed engine skips those */
-int lii_destination_exists(li_engine *engine, const char *target, size_t len);
 li_status lii_local_queues_keep(li_engine *engine, const li_store_ops *store, void *self); /* before there are any */
 void lii_resources_free(li_engine *engine);
 

@@ -423,12 +423,106 @@ START_TEST(test_a_refused_call_changes_nothing)
     ck_assert_uint_eq(upload(APP, "photos"), 1);
     ck_assert_int_eq(li_function_set_option(APP, "job", LI_OPTION_TIMEOUT_MS, 0, NULL, NULL), LI_E_VALIDATION);
     ck_assert_int_eq(li_function_set_option(APP, "job", LI_OPTION_ON_FAILURE, 0, NULL, NULL), LI_E_INVALID);
-    ck_assert_int_eq(li_function_set_option(APP, "job", 8, 0, NULL, NULL), LI_E_INVALID);
+    ck_assert_int_eq(li_function_set_option(APP, "job", 11, 0, NULL, NULL), LI_E_INVALID);
     ck_assert_int_ne(li_local_queue_add(APP, "a wrong name", "dead", 3, NULL), LI_OK);
     ck_assert_int_eq(li_local_queue_find(APP, "dead", LI_Z, &queue), LI_E_NOT_FOUND);
     MUST(li_engine_prune(APP, &rig.err));
     ck_assert_str_eq(trigger_ids(), "operator ");
     ck_assert_uint_eq(describe("job").timeout_ms, 3000);
+}
+END_TEST
+
+static li_event_config_info job_config(void)
+{
+    li_event_config_info info = { .size = sizeof info };
+
+    MUST(li_event_config_get(APP, "job", LI_Z, NULL, 0, &info, &rig.err));
+    return info;
+}
+
+/* Each start has one line fewer. */
+START_TEST(test_a_backoff_keeps_the_other_options_and_is_pruned)
+{
+    for (int n_lines = 3; n_lines >= 0; n_lines--) {
+        restart();
+        set_number(LI_OPTION_RETRIES, 7);
+        if (n_lines >= 1)
+            set_number(LI_OPTION_BACKOFF_MS, 500);
+        if (n_lines >= 2)
+            set_number(LI_OPTION_JITTER_PERCENT, 20);
+        if (n_lines >= 3)
+            set_number(LI_OPTION_BACKOFF_MAX_MS, 9000);
+        MUST(li_engine_prune(APP, &rig.err));
+        ck_assert_int_eq(job_config().max_retries, 7);
+        ck_assert_int_eq(job_config().backoff_ms, n_lines >= 1 ? 500 : 0);
+        ck_assert_int_eq(job_config().jitter_percent, n_lines >= 2 ? 20 : 0);
+        ck_assert_int_eq(job_config().backoff_max_ms, n_lines >= 3 ? 9000 : 0);
+    }
+}
+END_TEST
+
+START_TEST(test_a_wrong_backoff_is_refused_and_a_replaced_one_warns)
+{
+    li_event_config config = LI_EVENT_CONFIG_INIT;
+
+    restart();
+    ck_assert_int_eq(li_function_set_option(APP, "job", LI_OPTION_BACKOFF_MAX_MS, 9, NULL, &rig.err), LI_E_VALIDATION);
+    check_contains(rig.err.text, "set LI_OPTION_BACKOFF_MS before");
+    ck_assert_int_eq(li_function_set_option(APP, "job", LI_OPTION_BACKOFF_MS, -1, NULL, NULL), LI_E_VALIDATION);
+    set_number(LI_OPTION_BACKOFF_MS, 500);
+    ck_assert_int_eq(li_function_set_option(APP, "job", LI_OPTION_BACKOFF_MAX_MS, 9, NULL, NULL), LI_E_VALIDATION);
+    config.max_retries = 1;
+    MUST(li_function_configure(APP, "job", &config, &rig.err));
+    check_contains(watched.log, "configure has removed the earlier setting backoff");
+}
+END_TEST
+
+static li_status set_target(int32_t option, const char *target)
+{
+    return li_function_set_option(APP, "job", option, 0, target, &rig.err);
+}
+
+START_TEST(test_a_target_may_be_the_name_of_a_queue_or_function)
+{
+    restart();
+    MUST(li_local_queue_add(APP, "failed", NULL, 0, &rig.err));
+    MUST(set_target(LI_OPTION_ON_FAILURE, "failed"));
+    MUST(set_target(LI_OPTION_ON_SUCCESS, "scripted"));
+    MUST(set_target(LI_OPTION_DEAD_LETTER, "failed"));
+    ck_assert_str_eq(job_config().on_failure, QUEUE "failed");
+    ck_assert_str_eq(job_config().on_success, ARN "scripted");
+    ck_assert_str_eq(describe("job").dead_letter_target, QUEUE "failed");
+    MUST(set_target(LI_OPTION_ON_SUCCESS, ""));
+    ck_assert_str_eq(job_config().on_success, "");
+
+    ck_assert_int_eq(set_target(LI_OPTION_ON_FAILURE, "faild"), LI_E_VALIDATION);
+    check_contains(rig.err.text, "no queue, topic or function has that name; add it first");
+    ck_assert_int_eq(set_target(LI_OPTION_DEAD_LETTER, "scripted"), LI_E_VALIDATION);
+    check_contains(rig.err.text, "no queue or topic has that name");
+    MUST(li_local_queue_add(APP, "scripted", NULL, 0, &rig.err));
+    ck_assert_int_eq(set_target(LI_OPTION_ON_FAILURE, "scripted"), LI_E_VALIDATION);
+    check_contains(rig.err.text, QUEUE "scripted or " ARN "scripted");
+    ck_assert_str_eq(job_config().on_failure, QUEUE "failed");
+}
+END_TEST
+
+static li_status ignore_record(void *user, const li_record *record)
+{
+    (void)user;
+    (void)record;
+    return LI_OK;
+}
+
+START_TEST(test_a_registered_destination_takes_precedence_over_a_queue_of_its_name)
+{
+    li_destination destination;
+
+    restart();
+    MUST(li_local_queue_add(APP, "failed", NULL, 0, &rig.err));
+    MUST(li_destination_callback_new(ignore_record, NULL, &destination));
+    MUST(li_destination_add(APP, "failed", LI_Z, &destination, &rig.err));
+    MUST(set_target(LI_OPTION_ON_FAILURE, "failed"));
+    ck_assert_str_eq(job_config().on_failure, "failed");
 }
 END_TEST
 
@@ -691,6 +785,10 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_loop_test(tcase, test_only_a_stale_trigger_gives_way, 0, 2);
     tcase_add_test(tcase, test_only_the_first_call_reads_all_triggers);
     tcase_add_test(tcase, test_a_refused_call_changes_nothing);
+    tcase_add_test(tcase, test_a_backoff_keeps_the_other_options_and_is_pruned);
+    tcase_add_test(tcase, test_a_wrong_backoff_is_refused_and_a_replaced_one_warns);
+    tcase_add_test(tcase, test_a_target_may_be_the_name_of_a_queue_or_function);
+    tcase_add_test(tcase, test_a_registered_destination_takes_precedence_over_a_queue_of_its_name);
     tcase_add_test(tcase, test_the_wiring_of_0_7_is_pruned_only_after_a_run_has_declared_it);
     tcase_add_test(tcase, test_a_prune_keeps_what_operators_and_long_calls_have_set);
     tcase_add_test(tcase, test_a_stale_timeout_does_not_prevent_a_mapping);
