@@ -1,5 +1,8 @@
 /* lambdainvoke.h - all of the core library. Each optional library has its own header: api.h, runtime.h, template.h, sqlite.h, postgres.h,
- * aws.h, kafka.h, amqp.h, activemq.h and mongo.h. */
+ * aws.h, kafka.h, amqp.h, activemq.h and mongo.h.
+ *
+ * In the comments, a number such as INV-204 names a tested guarantee in lambdainvoke-semantics(7). You can skip these numbers: the
+ * manual pages have the same comments, with the guarantees in words. */
 #ifndef LAMBDAINVOKE_LAMBDAINVOKE_H
 #define LAMBDAINVOKE_LAMBDAINVOKE_H
 

@@ -55,7 +55,7 @@ LI_API li_status li_mapping_spec_init(li_mapping_spec *spec, size_t size);
  * Threads: any. Spec: ESM-1, 5, 8..11, 50, 55, 70..78, 220..228. Since 0.1. */
 LI_API li_status li_mapping_create(li_engine *engine, const li_mapping_spec *spec, li_mapping **mapping, li_error *err);
 
-/* Does nothing: every engine polls streams, Kafka topics and FIFO queues without a setup call.
+/* Superseded: remove the call. It does nothing, because every engine polls streams, Kafka topics and FIFO queues without a setup call.
  * Errors: LI_E_INVALID an argument is NULL. Threads: any. Since 0.2. */
 typedef struct li_mapping_kinds li_mapping_kinds;
 LI_API li_status li_mapping_kinds_add(li_engine *engine, const li_mapping_kinds *kinds, li_error *err);

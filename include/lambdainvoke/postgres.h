@@ -46,9 +46,9 @@ LI_API li_status li_postgres_schema(const char *schema, size_t schema_len,
                                     li_status (*write)(void *user, const char *text, size_t text_len), void *user,
                                     li_error *err);
 
-/* Returns 1 if another server has changed the configuration since this store was opened. li_settings_refresh applies
- * such changes to the running engine, and does not reset this result. store must be open; for another kind of store,
- * the result is 0. Threads: any. Since 0.2. */
+/* Superseded: call li_settings_refresh instead, which also applies the changes to the running engine.
+ * Returns 1 if another server has changed the configuration since this store was opened, even after a refresh. store
+ * must be open; for another kind of store, the result is 0. Threads: any. Since 0.2. */
 LI_API int32_t li_postgres_is_changed(const li_store *store);
 
 /* List the servers that share the database:

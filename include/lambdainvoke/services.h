@@ -15,7 +15,7 @@ extern "C" {
  * Errors: LI_E_INVALID engine is NULL; LI_E_NOMEM; errors of the store, from which stored triggers are loaded. Threads: any. Since 0.3. */
 LI_API li_status li_services_add(li_engine *engine, li_error *err);
 
-/* The argument of li_trigger_kinds_add, which then does the same as li_services_add. Static. Threads: any; pure. Since 0.1. */
+/* Superseded: call li_services_add instead of passing this to li_trigger_kinds_add. Static. Threads: any; pure. Since 0.1. */
 LI_API const li_trigger_kinds *li_services_kinds(void);
 
 /* Sends the request of a direct integration to an AWS service, such as "sqs". request has the method, target, headers and body, is not

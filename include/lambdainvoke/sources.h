@@ -21,7 +21,7 @@
 extern "C" {
 #endif
 
-/* The argument of li_mapping_kinds_add, which programs do not need to call. Static. Threads: any; pure. Since 0.2. */
+/* Superseded: remove the call of li_mapping_kinds_add, whose argument this is. Static. Threads: any; pure. Since 0.2. */
 LI_API const li_mapping_kinds *li_sources_kinds(void);
 
 /* Set or get the annotations of a mapping, in which the API stores its tags. They are JSON of up to 64 KiB, and are
@@ -291,6 +291,7 @@ typedef struct li_local_fifo_options {
 LI_API li_status li_local_fifo_options_init(li_local_fifo_options *options, size_t size);
 
 /* Create a FIFO queue, which the engine owns. A stored queue of that name gets the options.
+ * Superseded: call li_local_queue_new with the option is_fifo instead.
  *   queue  out, may be NULL
  * Errors: LI_E_CONFLICT the name is taken (*queue is the queue that has it); LI_E_VALIDATION name or range;
  *         LI_E_NOT_FOUND dead-letter queue; LI_E_FULL limits.local_queues; LI_E_NOMEM; the errors of the store.
@@ -298,10 +299,11 @@ LI_API li_status li_local_fifo_options_init(li_local_fifo_options *options, size
 LI_API li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *options, li_local_fifo **queue,
                                    li_error *err);
 
-/* Look up a FIFO queue. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.2. */
+/* Look up a FIFO queue. Superseded: call li_local_queue_find instead.
+ * Errors: LI_E_NOT_FOUND. Threads: any. Since 0.2. */
 LI_API li_status li_local_fifo_get(li_engine *engine, const char *name, size_t name_len, li_local_fifo **queue);
 
-/* Send a message.
+/* Send a message. Superseded: call li_local_queue_send_message instead.
  *   group      1..128 bytes: messages of a group keep their order
  *   duplicate  deduplication ID, up to 128 bytes: another message with the same ID within 5 minutes is accepted but not
  *              delivered; (NULL, 0): none
@@ -311,7 +313,7 @@ LI_API li_status li_local_fifo_send(li_local_fifo *queue, const char *group, siz
                                     size_t duplicate_len, const char *body, size_t body_len);
 
 /* Look at message number index, where 0 is the oldest and messages in flight count too. The pointers are valid until it
- * is deleted.
+ * is deleted. Superseded: call li_local_queue_peek instead.
  * Errors: LI_E_NOT_FOUND there are fewer messages. Threads: any, while nobody deletes it. Since 0.2. */
 typedef struct li_local_fifo_message {
     size_t size;
@@ -327,22 +329,25 @@ typedef struct li_local_fifo_message {
 LI_API li_status li_local_fifo_peek(li_local_fifo *queue, size_t index, li_local_fifo_message *message);
 
 /* Send a message as li_local_fifo_send does, with the members group, body, duplicate and attributes. The others are not
- * read.
+ * read. Superseded: call li_local_queue_send_message instead.
  *   id  out, may be NULL: the message ID; a duplicate gets an ID that no message has
  * Errors: as li_local_fifo_send; LI_E_VALIDATION more than 10 attributes, too. Threads: any. Since 0.2. */
 LI_API li_status li_local_fifo_put(li_local_fifo *queue, const li_local_fifo_message *message, li_id *id);
 
-/* List all FIFO queues, newest first, and return their number. each may call the engine. Threads: any. Since 0.2. */
+/* List all FIFO queues, newest first, and return their number. each may call the engine.
+ * Superseded: call li_local_queue_list instead, which lists standard queues too. Threads: any. Since 0.2. */
 LI_API size_t li_local_fifo_each(li_engine *engine, void (*each)(void *user, li_local_fifo *queue, const char *name),
                                  void *user);
 
-/* The number of messages, including those in flight. Threads: any. Since 0.2. */
+/* The number of messages, including those in flight. Superseded: call li_local_queue_count instead.
+ * Threads: any. Since 0.2. */
 LI_API uint64_t li_local_fifo_count(li_local_fifo *queue);
 
-/* The queue's delay. Threads: any. Since 0.2. */
+/* The queue's delay. Superseded: call li_local_queue_get_delay_ms instead. Threads: any. Since 0.2. */
 LI_API uint64_t li_local_fifo_get_delay_ms(const li_local_fifo *queue);
 
-/* The queue's visibility timeout. Threads: any. Since 0.2. */
+/* The queue's visibility timeout. Superseded: call li_local_queue_get_visibility_timeout_ms instead.
+ * Threads: any. Since 0.2. */
 LI_API uint64_t li_local_fifo_get_visibility_timeout_ms(const li_local_fifo *queue);
 
 #ifdef __cplusplus

@@ -295,8 +295,8 @@ typedef void (*li_trigger_kind_seen)(void *user, const li_trigger_kind_info *inf
 /* All kinds of an engine, in the order of their names. Threads: any. Spec: TRG-22. Since 0.1. */
 LI_API void li_trigger_kind_each(li_engine *engine, li_trigger_kind_seen each, void *user);
 
-/* The long form of li_services_add: li_trigger_kinds_add(engine, li_services_kinds(), err). Stored triggers of these kinds are there
- * from then on. A second time does nothing.
+/* Superseded: call li_services_add instead, which is the same as li_trigger_kinds_add(engine, li_services_kinds(), err). Stored
+ * triggers of these kinds are there from then on. A second time does nothing.
  * Errors: LI_E_NOMEM. Threads: any. Since 0.1. */
 typedef struct li_trigger_kinds li_trigger_kinds;
 LI_API li_status li_trigger_kinds_add(li_engine *engine, const li_trigger_kinds *kinds, li_error *err);
