@@ -17,15 +17,12 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
 int main(void)
 {
     li_amqp_options queue = LI_AMQP_OPTIONS_INIT;
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_mapping_spec mapping = LI_MAPPING_SPEC_INIT;
     li_error err = LI_ERROR_INIT;
     li_engine *engine;
 
     if (li_engine_new(&engine, NULL, NULL) != LI_OK)
         return 1;
-    function.name = li_z("orders");
-    function.handler = handle;
     queue.host = li_z("localhost");
     queue.queue = li_z("orders");
     queue.broker_arn = li_z("arn:aws:mq:us-east-1:000000000000:broker:shop:b-1");
@@ -33,7 +30,7 @@ int main(void)
     mapping.function = li_z("orders");
     mapping.batch_size = 100;
     mapping.window_ms = 500;
-    if (li_function_register(engine, &function, NULL, &err) != LI_OK ||
+    if (li_function_add(engine, "orders", handle, NULL, &err) != LI_OK ||
         li_amqp_source_new(&queue, &mapping.source, &err) != LI_OK ||
         li_mapping_create(engine, &mapping, NULL, &err) != LI_OK) {
         fprintf(stderr, "%s\n", err.text);

@@ -32,13 +32,10 @@ static void ask(li_api *api, const char *method, const char *target, const char 
 
 int main(void)
 {
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_engine *engine;
     li_api *api;
 
-    spec.name = li_z("echo");
-    spec.handler = echo;
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_register(engine, &spec, NULL, NULL) != LI_OK ||
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_add(engine, "echo", echo, NULL, NULL) != LI_OK ||
         li_api_new(engine, NULL, &api) != LI_OK)
         return 1;
     ask(api, "POST", "/2015-03-31/functions/echo/invocations", "{\"a\":1}");

@@ -24,12 +24,9 @@ int main(void)
                         "{\"eventSource\":\"aws:sqs\",\"messageId\":\"2\",\"body\":\"\"},"
                         "{\"eventSource\":\"aws:sqs\",\"messageId\":\"3\",\"body\":\"rice\"}]}";
     li_invoke_result result = LI_INVOKE_RESULT_INIT;
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_engine *engine;
 
-    function.name = li_z("orders");
-    function.handler = handle;
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_register(engine, &function, NULL, NULL) != LI_OK ||
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_add(engine, "orders", handle, NULL, NULL) != LI_OK ||
         li_invoke(engine, "orders", LI_Z, event, LI_Z, NULL, &result, NULL) != LI_OK)
         return 1;
     printf("%.*s\n", (int)result.payload_len, result.payload);

@@ -16,16 +16,13 @@ static void show(void *user, const li_event_info *info)
 
 int main(void)
 {
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_invoke_options once = LI_INVOKE_OPTIONS_INIT;
     li_event_counts counts = LI_EVENT_COUNTS_INIT;
     li_engine *engine;
     li_id first, second;
 
-    function.name = li_z("mail");
-    function.handler = refuse;
     once.idempotency_key = li_z("order-7");
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_register(engine, &function, NULL, NULL) != LI_OK ||
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_add(engine, "mail", refuse, NULL, NULL) != LI_OK ||
         li_config_set(engine, "async.retries", 0, NULL) != LI_OK || li_function_pause(engine, "mail", LI_Z, NULL) != LI_OK)
         return 1;
     li_invoke_event(engine, "mail", LI_Z, "{\"to\":\"a\"}", LI_Z, &once, &first, NULL);

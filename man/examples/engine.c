@@ -13,14 +13,11 @@ static int32_t echo(li_invocation *invocation, void *environment, void *user)
 
 int main(void)
 {
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_event_counts counts = LI_EVENT_COUNTS_INIT;
     li_engine *engine;
     struct pollfd fd;
 
-    spec.name = li_z("echo");
-    spec.handler = echo;
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_register(engine, &spec, NULL, NULL) != LI_OK)
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_add(engine, "echo", echo, NULL, NULL) != LI_OK)
         return 1;
     li_invoke_event(engine, "echo", LI_Z, "{}", LI_Z, NULL, NULL, NULL);
     fd.fd = li_engine_fd(engine);            /* one descriptor beside those of your own loop */

@@ -18,17 +18,13 @@ static int32_t count(li_invocation *invocation, void *environment, void *total)
 static int test(li_explorer *explorer)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_engine *engine = NULL;
     int total = 0;
 
-    spec.name = li_z("count");
-    spec.handler = count;
-    spec.user = &total;
     if (li_clock_virtual_new(NULL, NULL, &options.clock) != LI_OK)
         return 0;
     if (li_engine_new(&engine, &options, NULL) == LI_OK && li_explorer_attach(explorer, engine, NULL) == LI_OK) {
-        li_function_register(engine, &spec, NULL, NULL);
+        li_function_add(engine, "count", count, &total, NULL);
         li_invoke_event(engine, "count", LI_Z, "{}", LI_Z, NULL, NULL, NULL);
         li_clock_advance(options.clock, 3600 * LI_SECOND_NS, NULL);
     }

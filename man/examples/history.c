@@ -19,13 +19,10 @@ static int32_t print_error(void *user, const li_history_entry *entry)
 
 int main(void)
 {
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_engine *engine;
 
-    spec.name = li_z("order");
-    spec.handler = handler;
     if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_config_set(engine, "history.bytes", 1 << 20, NULL) != LI_OK ||
-        li_function_register(engine, &spec, NULL, NULL) != LI_OK ||
+        li_function_add(engine, "order", handler, NULL, NULL) != LI_OK ||
         li_invoke(engine, "order", LI_Z, "{}", LI_Z, NULL, NULL, NULL) != LI_OK)
         return 1;
     li_history_each(engine, 0, print_error, NULL);

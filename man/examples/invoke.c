@@ -11,14 +11,11 @@ static int32_t divide(li_invocation *invocation, void *environment, void *user)
 
 int main(void)
 {
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_invoke_result result = LI_INVOKE_RESULT_INIT;
     li_error err = LI_ERROR_INIT;
     li_engine *engine;
 
-    spec.name = li_z("divide");
-    spec.handler = divide;
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_register(engine, &spec, NULL, NULL) != LI_OK)
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_add(engine, "divide", divide, NULL, NULL) != LI_OK)
         return 1;
     /* A function error is an answer ... */
     if (li_invoke(engine, "divide", LI_Z, "{}", LI_Z, NULL, &result, &err) == LI_OK)

@@ -37,7 +37,6 @@ int main(void)
     li_io_ops ops = *li_io_system()->ops;
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_sqlite_options file = LI_SQLITE_OPTIONS_INIT;
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_fault_rule full = LI_FAULT_RULE_INIT;
     li_io counted = { &ops, NULL }, disk;
     li_engine *engine;
@@ -50,10 +49,8 @@ int main(void)
     snprintf(path, sizeof path, "%s/queue.db", dir);
     file.path = li_z(path);
     file.io = &disk;
-    spec.name = li_z("hello");
-    spec.handler = hello;
     if (li_sqlite_open(&file, &options.queue, &options.store, NULL) != LI_OK || li_engine_new(&engine, &options, NULL) != LI_OK ||
-        li_function_register(engine, &spec, NULL, NULL) != LI_OK)
+        li_function_add(engine, "hello", hello, NULL, NULL) != LI_OK)
         return 1;
     try_one(engine, "a good disk");
     full.method = li_z("pwrite");

@@ -18,14 +18,11 @@ static void print_line(void *user, const li_journal_line *line)
 int main(void)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_engine *engine;
 
     if (li_clock_virtual_new(NULL, NULL, &options.clock) != LI_OK || li_engine_new(&engine, &options, NULL) != LI_OK)
         return 1;
-    spec.name = li_z("charge");
-    spec.handler = charge;
-    li_function_register(engine, &spec, NULL, NULL);
+    li_function_add(engine, "charge", charge, NULL, NULL);
     li_journal_listen(engine, print_line, stdout);
     li_invoke_event(engine, "charge", LI_Z, "{}", LI_Z, NULL, NULL, NULL);
     li_clock_advance(options.clock, LI_HOUR_NS, NULL);

@@ -17,16 +17,12 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
 int main(void)
 {
     li_kafka_options topic = LI_KAFKA_OPTIONS_INIT;
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_mapping_spec mapping = LI_MAPPING_SPEC_INIT;
     li_error err = LI_ERROR_INIT;
     li_engine *engine;
 
     if (li_engine_new(&engine, NULL, NULL) != LI_OK)
         return 1;
-    function.name = li_z("orders");
-    function.handler = handle;
-    function.timeout_ms = 60000; /* for a whole batch */
     topic.servers = li_z("localhost:9092");
     topic.topic = li_z("orders");
     topic.group = li_z("shipping"); /* a restart resumes at this group's offsets */
@@ -35,7 +31,8 @@ int main(void)
     mapping.position = LI_POSITION_TRIM_HORIZON;
     mapping.batch_size = 100;
     mapping.window_ms = 500;
-    if (li_function_register(engine, &function, NULL, &err) != LI_OK ||
+    if (li_function_add(engine, "orders", handle, NULL, &err) != LI_OK ||
+        li_function_set_option(engine, "orders", LI_OPTION_TIMEOUT_MS, 60000, NULL, &err) != LI_OK || /* for a batch */
         li_kafka_source_new(&topic, &mapping.source, &err) != LI_OK ||
         li_mapping_create(engine, &mapping, NULL, &err) != LI_OK) {
         fprintf(stderr, "%s\n", err.text);

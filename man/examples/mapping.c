@@ -18,7 +18,6 @@ int main(void)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_local_queue_options queue_options = LI_LOCAL_QUEUE_OPTIONS_INIT;
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_mapping_spec mapping = LI_MAPPING_SPEC_INIT;
     li_local_queue *queue;
     li_engine *engine;
@@ -27,8 +26,6 @@ int main(void)
     if (li_clock_virtual_new(NULL, NULL, &options.clock) != LI_OK || li_engine_new(&engine, &options, NULL) != LI_OK)
         return 1;
     queue_options.name = li_z("orders");
-    function.name = li_z("orders");
-    function.handler = count_records;
     mapping.source_arn = li_z("arn:aws:sqs:us-east-1:000000000000:orders");
     mapping.function = li_z("orders");
     mapping.batch_size = 5;
@@ -36,7 +33,8 @@ int main(void)
     mapping.filters = li_z("[{\"body\":{\"kind\":[\"order\"]}}]");      /* any other message is deleted */
     mapping.filtering = li_pattern_filter_ops();
     if (li_local_queue_new(engine, &queue_options, &queue, NULL) != LI_OK ||
-        li_function_register(engine, &function, NULL, NULL) != LI_OK || li_mapping_create(engine, &mapping, NULL, NULL) != LI_OK)
+        li_function_add(engine, "orders", count_records, NULL, NULL) != LI_OK ||
+        li_mapping_create(engine, &mapping, NULL, NULL) != LI_OK)
         return 1;
     for (i = 0; i < 10; i++)
         li_local_queue_send(queue, i < 7 ? "{\"kind\":\"order\"}" : "{}", LI_Z, NULL, 0, NULL);

@@ -22,7 +22,6 @@ static const li_metrics_sink_ops ops = { sizeof ops, 1, 0, "lines", sample, NULL
 int main(void)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_metrics metrics = LI_METRICS_INIT;
     li_engine *engine;
 
@@ -30,9 +29,7 @@ int main(void)
         return 1;
     options.metrics.ops = &ops;
     options.metrics.self = stdout;
-    spec.name = li_z("echo");
-    spec.handler = echo;
-    if (li_engine_new(&engine, &options, NULL) != LI_OK || li_function_register(engine, &spec, NULL, NULL) != LI_OK)
+    if (li_engine_new(&engine, &options, NULL) != LI_OK || li_function_add(engine, "echo", echo, NULL, NULL) != LI_OK)
         return 1;
     li_invoke(engine, "echo", LI_Z, "{}", LI_Z, NULL, NULL, NULL);
     li_metrics_get(engine, "echo", LI_Z, &metrics);

@@ -18,15 +18,12 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
 int main(void)
 {
     li_endpoint place = { .size = sizeof place };
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_mapping_spec mapping = LI_MAPPING_SPEC_INIT;
     li_error err = LI_ERROR_INIT;
     li_engine *engine;
 
     if (li_engine_new(&engine, NULL, NULL) != LI_OK)
         return 1;
-    function.name = li_z("orders");
-    function.handler = handle;
     place.service = li_z("docdb");
     place.target = li_z("arn:aws:rds:");
     place.uri = li_z("mongodb://localhost:27017");
@@ -37,7 +34,7 @@ int main(void)
     mapping.position = LI_POSITION_TRIM_HORIZON;
     mapping.batch_size = 100;
     mapping.window_ms = 500;
-    if (li_function_register(engine, &function, NULL, &err) != LI_OK ||
+    if (li_function_add(engine, "orders", handle, NULL, &err) != LI_OK ||
         li_engine_connect(engine, li_part_mongo(), &place, 1, &err) != LI_OK ||
         li_mapping_create(engine, &mapping, NULL, &err) != LI_OK) {
         fprintf(stderr, "%s\n", err.text);

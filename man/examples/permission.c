@@ -15,18 +15,16 @@ static void show(void *user, const char *json, size_t len, const char *warning)
 
 int main(void)
 {
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_permission permission = LI_PERMISSION_INIT;
     li_engine *engine;
 
-    function.name = li_z("thumbnail");
-    function.handler = thumbnail;
     permission.statement_id = li_z("photos");
     permission.action = li_z("lambda:InvokeFunction");
     permission.principal = li_z("s3.amazonaws.com");
     permission.source_arn = li_z("arn:aws:s3:::photos");
     permission.source_account = li_z("000000000000");
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_register(engine, &function, NULL, NULL) != LI_OK ||
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK ||
+        li_function_add(engine, "thumbnail", thumbnail, NULL, NULL) != LI_OK ||
         li_permission_add(engine, "thumbnail", LI_Z, NULL, 0, &permission, NULL, NULL, NULL) != LI_OK)
         return 1;
     li_permission_each(engine, "thumbnail", LI_Z, NULL, 0, show, NULL);

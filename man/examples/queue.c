@@ -13,16 +13,13 @@ static int32_t echo(li_invocation *invocation, void *environment, void *user)
 int main(void)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_error err = LI_ERROR_INIT;
     li_engine *engine;
     int i;
 
     if (li_queue_memory_new(NULL, &options.queue) != LI_OK)     /* or a queue of your own */
         return 1;
-    spec.name = li_z("echo");
-    spec.handler = echo;
-    if (li_engine_new(&engine, &options, NULL) != LI_OK || li_function_register(engine, &spec, NULL, NULL) != LI_OK)
+    if (li_engine_new(&engine, &options, NULL) != LI_OK || li_function_add(engine, "echo", echo, NULL, NULL) != LI_OK)
         return 1;
     li_config_set(engine, "limits.queued_events", 2, NULL);
     for (i = 0; i < 3; i++)

@@ -33,7 +33,6 @@ int main(void)
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_schema_decoder decoder = { sizeof decoder, decode, NULL, NULL };
     li_local_stream_options log = LI_LOCAL_STREAM_OPTIONS_INIT;
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_mapping_spec mapping = LI_MAPPING_SPEC_INIT;
     li_local_stream *orders;
     li_engine *engine;
@@ -42,10 +41,8 @@ int main(void)
         li_schema_decoder_set(engine, &decoder, NULL) != LI_OK)
         return 1;
     log.name = li_z("orders");
-    function.name = li_z("orders");
-    function.handler = handle;
     if (li_local_log_new(engine, &log, &orders, NULL) != LI_OK ||
-        li_function_register(engine, &function, NULL, NULL) != LI_OK)
+        li_function_add(engine, "orders", handle, NULL, NULL) != LI_OK)
         return 1;
     mapping.source_arn = li_z(li_local_stream_get_arn(orders));
     mapping.function = li_z("orders");

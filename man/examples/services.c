@@ -19,18 +19,11 @@ static void show(void *user, const li_trigger_answer *answer)
 
 int main(void)
 {
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
-    li_trigger_spec trigger = LI_TRIGGER_SPEC_INIT;
     li_http_occurrence request = LI_HTTP_OCCURRENCE_INIT;
     li_engine *engine;
 
-    function.name = li_z("hello");
-    function.handler = hello;
-    trigger.kind = li_z("apigw-http");
-    trigger.function = li_z("hello");
-    trigger.options = li_z("{\"apiId\":\"shop\",\"routeKey\":\"GET /greet/{name}\"}");
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_register(engine, &function, NULL, NULL) != LI_OK ||
-        li_services_add(engine, NULL) != LI_OK || li_trigger_add(engine, &trigger, NULL, NULL) != LI_OK)
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_add(engine, "hello", hello, NULL, NULL) != LI_OK ||
+        li_function_on_http(engine, "hello", "GET /greet/{name}", NULL) != LI_OK)
         return 1;
     request.method = li_z("GET");
     request.target = li_z("/greet/ada?lang=en");

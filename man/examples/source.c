@@ -147,22 +147,18 @@ static void append(lines *s, const char *text)
 int main(void)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_mapping_spec mapping = LI_MAPPING_SPEC_INIT;
     lines self = { NULL, tmpfile(), 0 };
     li_engine *engine;
     int n = 0;
 
-    function.name = li_z("show");
-    function.handler = show;
-    function.user = &n;
     mapping.source_arn = li_z("arn:own:lines");
     mapping.function = li_z("show");
     mapping.batch_size = 2;
     mapping.source.ops = &ops;
     mapping.source.self = &self;
     if (!self.file || li_clock_virtual_new(NULL, NULL, &options.clock) != LI_OK || li_engine_new(&engine, &options, NULL) != LI_OK ||
-        li_function_register(engine, &function, NULL, NULL) != LI_OK ||
+        li_function_add(engine, "show", show, &n, NULL) != LI_OK ||
         li_mapping_create(engine, &mapping, NULL, NULL) != LI_OK)
         return 1;
     append(&self, "1\n2\n3\n4\n5");

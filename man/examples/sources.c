@@ -30,7 +30,6 @@ int main(void)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_local_stream_options stream_options = LI_LOCAL_STREAM_OPTIONS_INIT;
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_mapping_spec mapping = LI_MAPPING_SPEC_INIT;
     li_local_stream *stream;
     li_engine *engine;
@@ -38,10 +37,8 @@ int main(void)
     if (li_clock_virtual_new(NULL, NULL, &options.clock) != LI_OK || li_engine_new(&engine, &options, NULL) != LI_OK)
         return 1;
     stream_options.name = li_z("orders");
-    function.name = li_z("orders");
-    function.handler = handle;
     if (li_local_stream_new(engine, &stream_options, &stream, NULL) != LI_OK ||
-        li_function_register(engine, &function, NULL, NULL) != LI_OK)
+        li_function_add(engine, "orders", handle, NULL, NULL) != LI_OK)
         return 1;
     mapping.source_arn = li_z(li_local_stream_get_arn(stream));
     mapping.function = li_z("orders");

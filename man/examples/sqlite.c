@@ -16,7 +16,6 @@ static int live(const char *path, int accepts, int runs)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_sqlite_options file = LI_SQLITE_OPTIONS_INIT;
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_error err = LI_ERROR_INIT;
     li_engine *engine;
 
@@ -26,9 +25,7 @@ static int live(const char *path, int accepts, int runs)
         fprintf(stderr, "%s\n", err.text);
         return 1;
     }
-    spec.name = li_z("hello");
-    spec.handler = hello;
-    li_function_register(engine, &spec, NULL, NULL);
+    li_function_add(engine, "hello", hello, NULL, NULL);
     if (accepts && li_invoke_event(engine, "hello", LI_Z, "{}", LI_Z, NULL, NULL, &err) == LI_OK)
         printf("on disk\n");
     if (runs)

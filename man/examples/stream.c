@@ -32,16 +32,13 @@ static void on_done(void *user, li_status status, const li_invoke_result *result
 
 int main(void)
 {
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_stream_caller caller = LI_STREAM_CALLER_INIT;
     li_engine *engine;
 
-    function.name = li_z("count");
-    function.handler = count;
     caller.head = on_head;
     caller.chunk = on_chunk;
     caller.done = on_done;
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_register(engine, &function, NULL, NULL) != LI_OK ||
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_add(engine, "count", count, NULL, NULL) != LI_OK ||
         li_invoke_stream(engine, "count", LI_Z, "{}", LI_Z, NULL, &caller, NULL) != LI_OK)
         return 1;
     return li_engine_free(engine) == LI_OK ? 0 : 1;

@@ -21,7 +21,6 @@ int main(void)
                                "{\"do\":\"duplicate\",\"function\":\"charge\"},"
                                "{\"do\":\"queue_full\",\"function\":\"charge\",\"after\":1}]}";
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_outcome outcome = LI_OUTCOME_INIT;
     li_error err = LI_ERROR_INIT;
     li_engine *engine;
@@ -29,9 +28,7 @@ int main(void)
 
     if (li_clock_virtual_new(NULL, NULL, &options.clock) != LI_OK)
         return 1;
-    spec.name = li_z("charge");
-    spec.handler = charge;
-    if (li_engine_new(&engine, &options, NULL) != LI_OK || li_function_register(engine, &spec, NULL, NULL) != LI_OK ||
+    if (li_engine_new(&engine, &options, NULL) != LI_OK || li_function_add(engine, "charge", charge, NULL, NULL) != LI_OK ||
         li_faults_apply(engine, plan, LI_Z, &err) != LI_OK)
         return 1;
     if (li_invoke_event(engine, "charge", LI_Z, "{\"cents\":100}", LI_Z, NULL, &id, NULL) != LI_OK)

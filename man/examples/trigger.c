@@ -10,19 +10,17 @@ static int32_t thumbnail(li_invocation *invocation, void *environment, void *use
 
 int main(void)
 {
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_trigger_spec trigger = LI_TRIGGER_SPEC_INIT;
     li_s3_occurrence occurrence = LI_S3_OCCURRENCE_INIT;
     li_member members[2];
     li_engine *engine;
     uint64_t n;
 
-    function.name = li_z("thumbnail");
-    function.handler = thumbnail;
     trigger.kind = li_z("s3");
     trigger.function = li_z("thumbnail");
     trigger.options = li_z("{\"bucket\":\"photos\",\"events\":[\"s3:ObjectCreated:*\"],\"suffix\":\".jpg\"}");
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_register(engine, &function, NULL, NULL) != LI_OK ||
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK ||
+        li_function_add(engine, "thumbnail", thumbnail, NULL, NULL) != LI_OK ||
         li_trigger_add(engine, &trigger, NULL, NULL) != LI_OK)
         return 1;
     occurrence.bucket = li_z("photos");

@@ -10,15 +10,12 @@ static int32_t who(li_invocation *invocation, void *environment, void *user)
 
 int main(void)
 {
-    li_function_spec function = LI_FUNCTION_SPEC_INIT;
     li_alias_spec alias = LI_ALIAS_SPEC_INIT;
     li_engine *engine;
 
-    function.name = li_z("who");
-    function.handler = who;
     alias.name = li_z("live");
     alias.function_version = li_z("1");
-    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_register(engine, &function, NULL, NULL) != LI_OK ||
+    if (li_engine_new(&engine, NULL, NULL) != LI_OK || li_function_add(engine, "who", who, NULL, NULL) != LI_OK ||
         li_version_publish(engine, "who", LI_Z, NULL, NULL, NULL) != LI_OK ||
         li_alias_create(engine, "who", LI_Z, &alias, NULL, NULL) != LI_OK)
         return 1;

@@ -6,6 +6,11 @@ for header in include/lambdainvoke/*.h; do
     [ -f "$page" ] || { echo "$header has no $page"; exit 1; }
 done
 
+# An example uses li_function_add, unless it needs more of a spec than a name and a handler.
+for example in $(grep -l 'li_function_register(' man/examples/*.c); do
+    grep -qE '\.(init|flags|binding|executor) = ' "$example" || { echo "$example can use li_function_add"; exit 1; }
+done
+
 # Each list below is taken from the code. An empty one means that its pattern no longer fits the code.
 found() { grep . || { echo "tests/house/man.sh finds no $1 in the code" >&2; return 1; }; }
 section() { sed -n "/^\.S[hs] $2\$/,/^\.$3 /p" "$1"; }
