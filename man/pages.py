@@ -239,22 +239,6 @@ class Header:
         return lines
 
 
-def synopsis(prototype):
-    kind, name, arguments = re.match(r"(.*?)\b(li_\w+)\((.*)\);$", prototype).groups()
-    depth, current, found = 0, "", []
-    for c in arguments:
-        depth += (c == "(") - (c == ")")
-        if c == "," and depth == 0:
-            found.append(current.strip())
-            current = ""
-        else:
-            current += c
-    found.append(current.strip())
-    if len(name + found[0]) > 69:  # groff breaks a line only between arguments, and puts the commas back
-        found[:1] = found[0].split(", ")
-    return ['.Ft "%s"' % kind.strip(), ".Fn %s %s" % (name, " ".join('"%s"' % a for a in found))]
-
-
 def table(text):
     """The rows X(NAME, value, "text" …) of a table of constants."""
     page = [".Bl -tag -width Ds -compact"]
@@ -286,8 +270,12 @@ def body(header, rules_at_the_end):
                 page += declaration(text + group.remarks.get(text, ""))
         cited = [*group.lines, *group.texts("type", "enum"), *group.remarks.values()]
         page += guarantees(re.sub(r"\n\s*\*", " ", " ".join(cited)), rules_at_the_end)
-        for name in (n for n in group.functions() if n.endswith("_init") and group.texts("type")):
-            page += [".Pp", ".Fn %s" % name, "sets the same defaults as the INIT macro, for languages that cannot use C macros."]
+        for text in group.texts("function"):
+            name = NAME.search(text)[1]
+            if name + "()" not in group.title():
+                page += declaration(text)
+            if name.endswith("_init") and group.texts("type"):
+                page += [".Pp", ".Fn %s" % name, "sets the same defaults as the INIT macro, for languages that cannot use C macros."]
     return page
 
 
@@ -353,8 +341,8 @@ def page_of(header, texts):
             ".Dt LAMBDAINVOKE-%s 3" % topic.upper(), ".Os", ".Sh NAME"]
     page += [".Nm %s%s" % (n, " ," if i < len(names) - 1 else "") for i, n in enumerate(names or ["lambdainvoke-" + topic])]
     page += [".Nd " + escape(header.summary()), ".Sh LIBRARY", library, ".Sh SYNOPSIS", ".In lambdainvoke/%s.h" % topic]
-    for prototype in header.prototypes():
-        page += synopsis(prototype)
+    if names:  # a list of all prototypes would repeat them, and delay the first description by several screens
+        page += [".Pp", "Each prototype is shown below, with its description.", f"To find one, search for its name, as in /{names[0]}."]
     ids = []
     page += [".Sh DESCRIPTION", *body(header, ids), *(metric_names() if topic == "metrics" else []), ".Sh RETURN VALUES"]
     if any(p.startswith("li_status ") for p in header.prototypes()):
@@ -371,6 +359,9 @@ def page_of(header, texts):
              ".Xr lambdainvoke-semantics 7", "names the test of each guarantee.",
              *([".Pp", *rule_list(ids)] if ids else []), *history(names), ".Sh CAVEATS",
              "Initialize a struct that begins with a size member with its INIT macro.", "Functions reject a struct whose size is invalid."]
+    lacking = [name for name in names if not any(name + "(" in line and line[0] != "." for line in page[:page.index(".Sh EXAMPLES")])]
+    if lacking:
+        sys.exit("include/lambdainvoke/%s.h: the page shows no prototype of %s" % (topic, ", ".join(lacking)))
     left = re.search(".*%s.*" % ID, "\n".join(page[:page.index(".Sh EXAMPLES")]))
     if left:
         sys.exit("include/lambdainvoke/%s.h: put the rule in parentheses, or add it to PHRASES in man/comments.py: %s" % (topic, left[0]))
@@ -454,6 +445,9 @@ def sorted_functions(headers: dict[str, "Header"]) -> list[str]:
     unknown = (superseded | for_servers) - {name for topic in application_topics for name in headers[topic].names()}
     if unplaced or unknown:
         sys.exit("man/pages.py: correct the lists of lambdainvoke(3) for %s" % ", ".join(sorted(unplaced | unknown)))
+    marked = {name for header in headers.values() for group in header.groups if "Superseded:" in " ".join(group.lines) for name in group.functions()}
+    if marked != superseded:
+        sys.exit('man/pages.py: SUPERSEDED and the comments that say "Superseded:" differ in %s' % ", ".join(sorted(marked ^ superseded)))
     lines = [".Sh FUNCTIONS FOR APPLICATIONS", *fill("Most programs need about twenty of these, which the guide embedding-c.md lists.")]
     lines += page_list(FOR_APPLICATIONS, headers, superseded | for_servers)
     lines += [".Sh FUNCTIONS FOR SERVERS AND BINDINGS"]

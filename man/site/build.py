@@ -111,7 +111,7 @@ def convert_manual_page(path: str) -> str:
     text = re.sub(r'</?section[^>]*>|<a class="(?:permalink|Xr|In)"[^>]*>(.*?)</a>', r"\1", text, flags=re.S)
     targets[name_manual_page(path)] = f"{path}.html"
     for function in re.findall(r"^\.Nm (li_\w+)", read(path), re.M):
-        targets[function] = f"{path}.html#SYNOPSIS"
+        targets[function] = f"{path}.html#DESCRIPTION"
     page = f"# {name_manual_page(path)}\n"
     for level, anchor, heading, content in re.findall(r'<h(\d) class="S[hs]" id="(.*?)">(.*?)</h\d>(.*?)(?=<h\d|\Z)', text, re.S):
         title = " ".join(html.unescape(TAG.sub("", heading)).split())
