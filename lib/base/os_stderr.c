@@ -1,4 +1,5 @@
-/* os_stderr.c - li_logger_stderr. It is the only code of the core that prints, and only an application calls it. */
+/* os_stderr.c - li_logger_stderr. It is the only code of the core that prints. Consumers, losses and the test kit use it
+ * when the application has given no logger. */
 #include <stdio.h>
 
 #include <lambdainvoke/log.h>

@@ -560,10 +560,11 @@ static void take_apart(li_engine *engine)
         continue;
     lii_offers_clear_locked(engine);
     pthread_mutex_unlock(&engine->lock);
-    lii_unstored_report_sources(engine);
+    lii_unstored_report_records(engine);
     for (i = LII_REGISTRY_COUNT - 1; i >= 0; i--)
         if (engine->locked.registries.all[i])
             engine->locked.registries.free[i](engine->locked.registries.all[i]);
+    lii_unstored_report_messages(engine); /* after the mappings, which delete their finished messages when they close */
     drop_waiting(engine);
     lii_unsettled_free(engine);
     lii_outcomes_save(engine);

@@ -31,10 +31,9 @@ void lii_registry_unstored(li_engine *engine, int which, void (*count)(void *reg
 
 /* ---- counting */
 
-static lii_unstored unstored_in_registry(li_engine *engine, int which)
+static void add_registry(li_engine *engine, int which, lii_unstored *unstored)
 {
     void (*count)(void *registry, lii_unstored *unstored);
-    lii_unstored unstored = { 0 };
     void *registry;
 
     pthread_mutex_lock(&engine->lock);
@@ -42,7 +41,23 @@ static lii_unstored unstored_in_registry(li_engine *engine, int which)
     registry = engine->locked.registries.all[which];
     pthread_mutex_unlock(&engine->lock);
     if (count && registry)
-        count(registry, &unstored);
+        count(registry, unstored);
+}
+
+static uint64_t unstored_trigger_events(li_engine *engine)
+{
+    lii_unstored unstored = { 0 };
+
+    add_registry(engine, LII_REGISTRY_TRIGGERS, &unstored);
+    return unstored.count;
+}
+
+static lii_unstored unstored_records(li_engine *engine)
+{
+    lii_unstored unstored = { 0 };
+
+    add_registry(engine, LII_REGISTRY_LOCAL_STREAMS, &unstored);
+    add_registry(engine, LII_REGISTRY_STREAMS, &unstored); /* the buffers of Firehose */
     return unstored;
 }
 
@@ -93,8 +108,8 @@ uint64_t lii_unstored_count(li_engine *engine)
 
     n += unstored_deliveries(engine);
     n += unstored_messages(engine).count;
-    n += unstored_in_registry(engine, LII_REGISTRY_TRIGGERS).count;
-    n += unstored_in_registry(engine, LII_REGISTRY_LOCAL_STREAMS).count;
+    n += unstored_trigger_events(engine);
+    n += unstored_records(engine).count;
     return n;
 }
 
@@ -133,23 +148,27 @@ static void report_unstored_deliveries(li_engine *engine)
                         (unsigned long long)loss.count, loss.count == 1 ? "record" : "records");
 }
 
-void lii_unstored_report_sources(li_engine *engine)
+void lii_unstored_report_messages(li_engine *engine)
 {
     const lii_unstored messages = unstored_messages(engine);
-    const lii_unstored records = unstored_in_registry(engine, LII_REGISTRY_LOCAL_STREAMS);
-    const lii_loss of_queues = { .kind = LII_LOSS_UNSTORED_MESSAGES, .count = messages.count };
-    const lii_loss of_streams = { .kind = LII_LOSS_UNSTORED_RECORDS, .count = records.count };
+    const lii_loss loss = { .kind = LII_LOSS_UNSTORED_MESSAGES, .count = messages.count };
 
-    if (is_new_count(engine, &of_queues))
-        lii_loss_report(engine, &of_queues,
+    if (is_new_count(engine, &loss))
+        lii_loss_report(engine, &loss,
                         "dropped %llu %s, because the engine has ended and its local queues are in memory: %s",
-                        (unsigned long long)messages.count, messages.count == 1 ? "message" : "messages",
-                        messages.places);
-    if (is_new_count(engine, &of_streams))
+                        (unsigned long long)loss.count, loss.count == 1 ? "message" : "messages", messages.places);
+}
+
+void lii_unstored_report_records(li_engine *engine)
+{
+    const lii_unstored records = unstored_records(engine);
+    const lii_loss loss = { .kind = LII_LOSS_UNSTORED_RECORDS, .count = records.count };
+
+    if (is_new_count(engine, &loss))
         lii_loss_report(
-            engine, &of_streams,
+            engine, &loss,
             "dropped %llu unfinished %s, because the engine has ended and its local streams and topics are in memory: %s",
-            (unsigned long long)records.count, records.count == 1 ? "record" : "records", records.places);
+            (unsigned long long)loss.count, loss.count == 1 ? "record" : "records", records.places);
 }
 
 /* The triggers report each waiting event once, as they do at the end of li_engine_stop. */
@@ -168,8 +187,9 @@ static void report_waiting_trigger_events(li_engine *engine)
 
 void lii_unstored_report(li_engine *engine)
 {
-    lii_unstored_report_sources(engine);
+    lii_unstored_report_records(engine);
     report_waiting_trigger_events(engine);
+    lii_unstored_report_messages(engine);
     report_unstored_deliveries(engine);
     lii_unstored_report_events(engine, unstored_events(engine));
     lii_loss_flush(engine);

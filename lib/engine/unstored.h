@@ -11,8 +11,9 @@ uint64_t lii_unstored_count(li_engine *engine);
 /* Reports these as lost, and calls lii_loss_flush. It drops nothing, and does not repeat a number it has reported. */
 void lii_unstored_report(li_engine *engine);
 
-/* The two halves of that for li_engine_free, which counts the events as it drops them. */
-void lii_unstored_report_sources(li_engine *engine);
+/* Its steps, which li_engine_free takes as it frees each owner. It counts the events as it drops them. */
+void lii_unstored_report_records(li_engine *engine);
+void lii_unstored_report_messages(li_engine *engine);
 void lii_unstored_report_events(li_engine *engine, uint64_t n);
 
 #endif

@@ -1,5 +1,5 @@
 /* incident.c - counts what goes wrong in a mapping, such as dropped records and lost partitions, and logs it at a bounded rate.
- * The poller's steps call it, and so do sources through host.c. */
+ * It passes lost records on to lii_loss_report. The poller's steps call it, and so do sources through host.c. */
 #include "mapping/mapping.h"
 
 #include <stdarg.h>
@@ -52,21 +52,46 @@ static int take_line_locked(lii_log_budget *budget, uint64_t now_ms, char *note,
     return 1;
 }
 
-void lii_incident_report(li_mapping *m, lii_incident incident, uint64_t n, const char *format, ...)
+static void log_within_budget(li_mapping *m, lii_incident incident, const char *text)
 {
-    char text[TEXT_SIZE];
     char note[80] = "";
-    va_list arguments;
     int is_logged;
 
-    lii_incident_count(m, incident, n);
     pthread_mutex_lock(&m->registry->lock);
     is_logged = take_line_locked(&m->locked.budgets[incident], lii_engine_steady_ms(m->engine), note, sizeof note);
     pthread_mutex_unlock(&m->registry->lock);
-    if (!is_logged)
-        return;
+    if (is_logged)
+        lii_log(lii_mapping_logger(m), LI_LOG_WARN, "%s: mapping %s%s%s", m->name, m->info.uuid, text, note);
+}
+
+/* A logger gets the line from log_within_budget, and so does the standard error for a consumer. */
+static void report_lost_records(li_mapping *m, lii_loss_kind kind, uint64_t n, const char *text)
+{
+    const lii_loss loss = { .kind = kind, .function = m->name, .count = n, .is_logged = lii_mapping_logger(m) != NULL };
+
+    lii_loss_report(m->engine, &loss, "%s: mapping %s%s", m->name, m->info.uuid, text);
+}
+
+void lii_incident_report(li_mapping *m, lii_incident incident, uint64_t n, const char *format, ...)
+{
+    char text[TEXT_SIZE];
+    va_list arguments;
+
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    lii_log(lii_mapping_logger(m), LI_LOG_WARN, "%s: mapping %s%s%s", m->name, m->info.uuid, text, note);
+    lii_incident_count(m, incident, n);
+    log_within_budget(m, incident, text);
+    if (incident == LII_INCIDENT_DROPPED)
+        report_lost_records(m, LII_LOSS_MAPPING_RECORDS, n, text);
+}
+
+void lii_incident_ignored_failures(li_mapping *m, uint64_t n_records)
+{
+    static const char text[] = " ignores the handler's batchItemFailures, so those records are not retried; "
+                               "add ReportBatchItemFailures to its FunctionResponseTypes";
+
+    lii_incident_count(m, LII_INCIDENT_WARNING, 1);
+    log_within_budget(m, LII_INCIDENT_WARNING, text);
+    report_lost_records(m, LII_LOSS_IGNORED_FAILURES, n_records, text);
 }

@@ -11,6 +11,7 @@ typedef struct batch_part {
     li_trigger_answered done;    /* may be NULL */
     void *user;
     uint64_t bytes;              /* of data */
+    uint64_t n_records;
     lii_buf records;             /* JSON objects with commas in between */
     lii_buf source;              /* the member sourceKinesisStreamArn, a comma behind it; or nothing */
 } batch_part;
@@ -49,6 +50,23 @@ static void part_free(const li_allocator *allocator, batch_part *p)
 
 /* ---- the registry */
 
+static void count_buffered_records(void *registry, lii_unstored *unstored)
+{
+    streams *all = registry;
+    const lii_table_slot *slot;
+
+    pthread_mutex_lock(&all->locked.lock);
+    for (size_t i = 0; (slot = lii_table_next(&all->locked.by_name, &i)) != NULL; i++) {
+        const stream *s = slot->value;
+        uint64_t n = 0;
+
+        for (const batch_part *p = s->first; p; p = p->next)
+            n += p->n_records;
+        lii_unstored_add(unstored, s->name, n);
+    }
+    pthread_mutex_unlock(&all->locked.lock);
+}
+
 static void *streams_make(li_engine *engine)
 {
     const li_allocator *allocator = lii_engine_allocator(engine);
@@ -63,6 +81,7 @@ static void *streams_make(li_engine *engine)
     all->engine = engine;
     all->allocator = allocator;
     lii_table_init(&all->locked.by_name, allocator);
+    lii_registry_unstored(engine, LII_REGISTRY_STREAMS, count_buffered_records);
     return all;
 }
 
@@ -389,6 +408,7 @@ static batch_part *part_new(li_engine *engine, lii_json_value object, li_trigger
     while (lii_json_next(lii_json_get(object, "records", LI_Z), &at, NULL, &record)) {
         lii_buf_add(&p->records, ",", p->records.len > 0);
         write_record(engine, record, &p->records);
+        p->n_records++;
         p->bytes += (lii_json_get(record, "data", LI_Z).len - 2) / 4 * 3;
     }
     if (p->records.status == LI_OK && p->source.status == LI_OK)

@@ -3,7 +3,6 @@
  * outlive its trigger. */
 #include <stdio.h>
 
-#include "base/log.h"
 #include "engine/extend.h"
 #include "trigger/forward.h"
 #include "trigger/trigger.h"
@@ -21,8 +20,10 @@ typedef struct letter {
 
 static void log_loss(li_engine *engine, const char *label, const char *trigger, li_slice target, const char *why)
 {
-    lii_log(lii_engine_logger(engine), LI_LOG_WARN, "%s: an event of trigger %s is lost: %.*s did not accept it (%s)",
-            label, trigger, LII_TEXT(target), why);
+    const lii_loss loss = { .kind = LII_LOSS_TRIGGER_EVENT, .function = label, .count = 1 };
+
+    lii_loss_report(engine, &loss, "%s: an event of trigger %s is lost: %.*s did not accept it (%s)", label, trigger,
+                    LII_TEXT(target), why);
 }
 
 static void lose_for_memory(const li_trigger *t, li_slice target)

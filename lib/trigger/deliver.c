@@ -188,8 +188,9 @@ static void refused(lii_trigger_delivery *d, li_status status)
         return;
     atomic_fetch_add_explicit(&t->failures, 1, memory_order_relaxed);
     if (t->type == LI_EVENT && lii_option_text(t, "deadLetterArn").len == 0)
-        lii_log(lii_engine_logger(t->engine), LI_LOG_WARN, "%s: an event of trigger %s is lost: it could not be queued (%s, attempt %u)",
-                lii_trigger_label(t), t->id, li_status_name(status), (unsigned)d->attempts);
+        lii_loss_report(t->engine, &(lii_loss){ .kind = LII_LOSS_TRIGGER_EVENT, .function = lii_trigger_label(t), .count = 1 },
+                        "%s: an event of trigger %s is lost: it could not be queued (%s, attempt %u)",
+                        lii_trigger_label(t), t->id, li_status_name(status), (unsigned)d->attempts);
     if (t->type == LI_EVENT)
         lii_dead_letter_send(t, d->occasion ? &d->occasion->occurrence : NULL, status, d->attempts, &d->event);
     delivery_free(d);
@@ -419,6 +420,21 @@ static li_status ask(lii_trigger_delivery *d, const li_invoke_options *options)
     return LI_OK;
 }
 
+static void report_waiting_delivery(const lii_trigger_delivery *d)
+{
+    const li_trigger *t = d->trigger;
+    const lii_loss loss = { .kind = LII_LOSS_TRIGGER_EVENT, .function = lii_trigger_label(t), .count = 1 };
+
+    if (d->occasion->awaits_retries)
+        lii_log(lii_engine_logger(t->engine), LI_LOG_WARN,
+                "%s: an event of trigger %s counts as a missed run when the process exits: it is waiting in memory for a retry after %s",
+                loss.function, t->id, atomic_load(&t->last_result));
+    else
+        lii_loss_report(t->engine, &loss,
+                        "%s: an event of trigger %s is lost when the process exits: it is waiting in memory for a retry after %s",
+                        loss.function, t->id, atomic_load(&t->last_result));
+}
+
 size_t lii_deliveries_report_locked(lii_triggers *r)
 {
     size_t n = 0;
@@ -426,13 +442,20 @@ size_t lii_deliveries_report_locked(lii_triggers *r)
     for (lii_trigger_delivery *d = r->locked.waiting; d; d = d->next) {
         if (d->is_reported)
             continue;
-        lii_log(lii_engine_logger(r->engine), LI_LOG_WARN,
-                "%s: an event of trigger %s %s when the process exits: it is waiting in memory for a retry after %s",
-                lii_trigger_label(d->trigger), d->trigger->id, d->occasion->awaits_retries ? "counts as a missed run" : "is lost",
-                atomic_load(&d->trigger->last_result));
+        report_waiting_delivery(d);
         d->is_reported = 1;
         n++;
     }
+    return n;
+}
+
+uint64_t lii_deliveries_unstored_locked(const lii_triggers *r)
+{
+    uint64_t n = 0;
+
+    for (const lii_trigger_delivery *d = r->locked.waiting; d; d = d->next)
+        if (!d->occasion->awaits_retries)
+            n++;
     return n;
 }
 

@@ -41,6 +41,9 @@ size_t lii_reaction_list_headers(const lii_reaction *answer, li_trigger_header *
  * Both return the number of events that they have logged. */
 size_t lii_deliveries_report_locked(lii_triggers *triggers);
 size_t lii_delayed_report_locked(lii_triggers *triggers);
+/* How many of those events an exit would lose. A schedule's run that the next start deals with does not count. */
+uint64_t lii_deliveries_unstored_locked(const lii_triggers *triggers);
+uint64_t lii_delayed_unstored_locked(const lii_triggers *triggers);
 /* LI_E_FULL if the trigger's events are being refused, and no more of them may wait in memory. */
 li_status lii_deliveries_check_room(const li_trigger *t, li_error *err);
 

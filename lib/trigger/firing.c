@@ -407,6 +407,31 @@ static void unlink_delayed_locked(lii_triggers *r, lii_delayed *d)
         d->next->prev = d->prev;
 }
 
+static void report_delayed(const lii_delayed *d)
+{
+    const li_trigger *t = d->trigger;
+    const lii_loss loss = { .kind = LII_LOSS_TRIGGER_EVENT, .function = lii_trigger_label(t), .count = 1 };
+
+    if (d->run.open)
+        lii_log(lii_engine_logger(t->engine), LI_LOG_WARN,
+                "%s: an event of trigger %s is left to the next start when the process exits: it is waiting in memory within its flexible time window",
+                loss.function, t->id);
+    else
+        lii_loss_report(t->engine, &loss,
+                        "%s: an event of trigger %s is lost when the process exits: it is waiting in memory within its flexible time window",
+                        loss.function, t->id);
+}
+
+uint64_t lii_delayed_unstored_locked(const lii_triggers *r)
+{
+    uint64_t n = 0;
+
+    for (const lii_delayed *d = r->locked.delayed; d; d = d->next)
+        if (!d->is_sent && !d->run.open)
+            n++;
+    return n;
+}
+
 size_t lii_delayed_report_locked(lii_triggers *r)
 {
     size_t n = 0;
@@ -414,9 +439,7 @@ size_t lii_delayed_report_locked(lii_triggers *r)
     for (lii_delayed *d = r->locked.delayed; d; d = d->next) {
         if (d->is_reported || d->is_sent)
             continue;
-        lii_log(lii_engine_logger(r->engine), LI_LOG_WARN,
-                "%s: an event of trigger %s %s when the process exits: it is waiting in memory within its flexible time window",
-                lii_trigger_label(d->trigger), d->trigger->id, d->run.open ? "is left to the next start" : "is lost");
+        report_delayed(d);
         d->is_reported = 1;
         n++;
     }

@@ -243,6 +243,17 @@ static void report_waiting(void *registry)
     pthread_mutex_unlock(&r->locked.lock);
     if (n > 1)
         lii_log(lii_engine_logger(r->engine), LI_LOG_WARN, "events of triggers that wait in memory and have not been queued: %zu", n);
+    lii_loss_flush(r->engine);
+}
+
+static void count_waiting(void *registry, lii_unstored *unstored)
+{
+    lii_triggers *r = registry;
+
+    pthread_mutex_lock(&r->locked.lock);
+    unstored->count += lii_delayed_unstored_locked(r);
+    unstored->count += lii_deliveries_unstored_locked(r);
+    pthread_mutex_unlock(&r->locked.lock);
 }
 
 static void *registry_make(li_engine *engine)
@@ -289,6 +300,7 @@ static void *registry_make(li_engine *engine)
     lii_heap_init(&r->locked.due, allocator);
     lii_registry_counts(engine, LII_REGISTRY_TRIGGERS, registry_count);
     lii_registry_stopped(engine, LII_REGISTRY_TRIGGERS, report_waiting);
+    lii_registry_unstored(engine, LII_REGISTRY_TRIGGERS, count_waiting);
     lii_engine_on_step(engine, lii_firing_follow_step);
     lii_engine_before_free(engine, lii_supersede_before_free);
     lii_kinds_init(r);

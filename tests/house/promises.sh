@@ -4,8 +4,8 @@ bad=$(grep -rnE '/(home|root|work)/|shared/(spec|accept|data|DESIGN|STYLE)' --in
 [ -z "$bad" ] || { echo "$bad"; exit 1; }
 
 [ -z "${SAN:-}${ASSERTIONS:-}" ] || { echo 'with sanitizers or assertions, the library may print and abort'; exit 77; }
-# REL-41: no call that ends or prints. The executor signals its child processes, and its workers exit. os_stderr.c prints only if
-# the application asks for it.
+# REL-41: no call that ends or prints. The executor signals its child processes, and its workers exit. os_stderr.c prints only for
+# a logger that the application has chosen, a consumer, the test kit or lii_loss_report.
 objects=$(find lib -name '*.c' | grep -vE '^lib/(executor|api|template|storage|connector|server|cli)/|/os_stderr' | sed 's|c$|o|')
 called=$(cd "$BUILD/obj" && nm --undefined-only $objects) || exit 1
 bad=$(printf '%s\n' "$called" | awk '{ print $2 }' | sort -u |

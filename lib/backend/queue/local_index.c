@@ -278,6 +278,7 @@ void lii_local_show_due_locked(li_local_queue *q, uint64_t now_ms)
 void lii_local_expire(li_local_queue *q, uint64_t now_ms)
 {
     uint64_t retention_ms, next_ms;
+    uint64_t n_expired = 0;
     lii_local_rows rows;
     message *m, *next;
 
@@ -291,7 +292,7 @@ void lii_local_expire(li_local_queue *q, uint64_t now_ms)
         next = m->next;
         if (retention_ms > 0 && m->is_attached && m->shown.sent_ms + retention_ms <= now_ms) {
             lii_local_discard_locked(q, m, &rows);
-            q->n_expired++;
+            n_expired++;
         } else if (m->shown.sent_ms < q->locked.oldest_ms) {
             q->locked.oldest_ms = m->shown.sent_ms;
         }
@@ -302,8 +303,11 @@ void lii_local_expire(li_local_queue *q, uint64_t now_ms)
     else if (q->locked.oldest_ms + retention_ms > next_ms)
         next_ms = q->locked.oldest_ms + retention_ms;
     q->expiry_ms = next_ms;
+    q->n_expired += n_expired;
     pthread_mutex_unlock(&q->lock);
     lii_local_rows_write(&rows, NULL, NULL);         /* if this fails, they expire again after a restart */
+    if (n_expired > 0 && q->n_mappings == 0 && q->host.expired)
+        q->host.expired(q->host.owner, q->name, n_expired);
 }
 
 /* ---- restoring: no other thread knows the engine yet */

@@ -38,6 +38,8 @@ typedef struct lii_local_host {
     void (*dead_letter)(void *owner, size_t n); /* called when n messages have moved to the dead-letter queue; may be NULL */
     /* called without a lock when retention has deleted n messages that no mapping will report; may be NULL */
     void (*expired)(void *owner, const char *name, uint64_t n);
+    /* the same for messages beyond max_receive_count in a FIFO queue without a dead-letter queue */
+    void (*exhausted)(void *owner, const char *name, uint64_t n);
     int32_t is_restored;                      /* 1: the queue is being read from the store */
     const atomic_llong *max_bytes;            /* of all messages of one queue; NULL: no limit */
     uint64_t number;                          /* how many queues the owner had before this one */

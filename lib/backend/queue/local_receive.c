@@ -107,6 +107,8 @@ static size_t receive_own(li_local_queue *queue, uint64_t timeout_ms, size_t max
         lii_local_written(dead_letter, moved, 1);
     if (moved && queue->host.dead_letter)
         queue->host.dead_letter(queue->host.owner, n_moved);
+    if (!dead_letter && n_moved > 0 && queue->host.exhausted)
+        queue->host.exhausted(queue->host.owner, queue->name, n_moved);
     return n;
 }
 

@@ -10,7 +10,8 @@
 enum { LOSS_TEXT_SIZE = 3072 };
 
 typedef struct loss_rule {
-    const char *what;
+    const char *what;     /* for the line that counts those left out */
+    int is_total;         /* its one line sums up the end of an engine, and is never left out */
     int is_info_in_tests; /* it is routine on a virtual clock, and gets LI_LOG_INFO there */
     int limits_logger;    /* it can recur with each send, so the rate limit also applies to a logger */
 } loss_rule;
@@ -26,9 +27,10 @@ static const loss_rule loss_rules[LII_N_LOSS_KINDS] = {
     [LII_LOSS_MAPPING_RECORDS] = { .what = "records that mappings have discarded or skipped" },
     [LII_LOSS_IGNORED_FAILURES] = { .what = "failed records that mappings do not retry" },
     [LII_LOSS_EXPIRED] = { .what = "expired messages and records", .is_info_in_tests = 1, .limits_logger = 1 },
-    [LII_LOSS_UNSTORED_EVENTS] = { .what = "dropped unfinished events", .is_info_in_tests = 1 },
-    [LII_LOSS_UNSTORED_MESSAGES] = { .what = "dropped messages of local queues", .is_info_in_tests = 1 },
-    [LII_LOSS_UNSTORED_RECORDS] = { .what = "dropped records of local streams and topics", .is_info_in_tests = 1 },
+    [LII_LOSS_RECEIVES] = { .what = "messages that were received too often", .is_info_in_tests = 1 },
+    [LII_LOSS_UNSTORED_EVENTS] = { .is_total = 1, .is_info_in_tests = 1 },
+    [LII_LOSS_UNSTORED_MESSAGES] = { .is_total = 1, .is_info_in_tests = 1 },
+    [LII_LOSS_UNSTORED_RECORDS] = { .is_total = 1, .is_info_in_tests = 1 },
 };
 
 static const li_logger *logger_or_stderr(const li_engine *engine)
@@ -131,8 +133,8 @@ void lii_loss_report(li_engine *engine, const lii_loss *loss, const char *format
         return;
     if (engine->is_virtual)
         lii_log(logger, rule->is_info_in_tests ? LI_LOG_INFO : LI_LOG_WARN, "%s", text);
-    else if (logger && !rule->limits_logger)
-        lii_log(logger, LI_LOG_WARN, "%s", text);
+    else if (rule->is_total || (logger && !rule->limits_logger))
+        lii_log(logger_or_stderr(engine), LI_LOG_WARN, "%s", text);
     else
         print_limited(engine, loss, text);
 }

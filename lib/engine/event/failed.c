@@ -216,9 +216,9 @@ static void enforce_limits(li_engine *engine)
     if (status != LI_OK && !lii_is_outage(status)) /* the store's outage has been logged */
         lii_log(engine->logger, LI_LOG_WARN, "cannot discard the oldest failed events: %s", li_strerror(status));
     else if (status == LI_OK && n_kept < n)
-        lii_log(engine->logger, LI_LOG_WARN,
-                "discarded the %zu oldest failed events; to keep more, raise failed.events or failed.bytes",
-                n - n_kept);
+        lii_loss_report(engine, &(lii_loss){ .kind = LII_LOSS_OLDEST_FAILED, .count = n - n_kept },
+                        "discarded the %zu oldest failed events; to keep more, raise failed.events or failed.bytes",
+                        n - n_kept);
     lii_free(&engine->allocator, entries);
 }
 

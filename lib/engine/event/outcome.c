@@ -624,13 +624,28 @@ LII_COLD li_status li_event_count(li_engine *engine, li_event_counts *counts)
     return lii_options_write(counts, &c, sizeof c);
 }
 
-/* The journal calls such an event dropped, which sounds as if it were lost. */
-static void log_that_it_is_kept(const lii_lease_end *end)
+/* Reports an event that has failed for good, and that no destination has taken. The journal logs it as dropped. For a failed job
+ * that sounds as if it were gone, so a logger gets a second line. */
+static void report_dropped(const lii_lease_end *end)
 {
+    li_engine *engine = end->lane->engine;
+    const char *why = li_drop_name(end->outcome.drop_reason);
+    lii_loss loss = { .kind = LII_LOSS_EVENT, .function = end->lane->name, .count = 1, .is_logged = lii_journal_logs(engine) };
     char id[LI_ID_TEXT_SIZE];
 
     li_id_format(&end->header.id, id);
-    lii_log(end->lane->engine->logger, LI_LOG_WARN, "%s %s: kept with the failed events, so it can be retried", end->lane->name, id);
+    if (end->outcome.is_kept) {
+        loss.kind = LII_LOSS_FAILED_JOB;
+        if (loss.is_logged)
+            lii_log(engine->logger, LI_LOG_WARN, "%s %s: kept with the failed events, so it can be retried", loss.function, id);
+        lii_loss_report(engine, &loss, "%s %s: failed for good (%s), and is kept with the failed events, so it can be retried",
+                        loss.function, id, why);
+    } else if (end->outcome.drop_reason == LI_DROP_FUNCTION_DELETED) {
+        loss.kind = LII_LOSS_DELETED;
+        lii_loss_report(engine, &loss, "%s %s: the event is lost, because its function was deleted", loss.function, id);
+    } else {
+        lii_loss_report(engine, &loss, "%s %s: the event has failed for good, and is lost (%s)", loss.function, id, why);
+    }
 }
 
 static void count_failure(const lii_lease_end *end)
@@ -684,8 +699,8 @@ static void report(const lii_lease_end *end, li_status removed, const char *reco
         lii_measure(engine, "AsyncEventsDropped", lane->function->name, lane->name, NULL, state != LI_EVENT_SUCCEEDED,
                     lii_engine_date_of(engine, now_ms));
     lii_journal(engine, step_of(state), &end->header.id, lane->name, lii_event_starts(&end->header), why);
-    if (end->outcome.is_kept)
-        log_that_it_is_kept(end);
+    if (state == LI_EVENT_DROPPED && !is_withdrawn(end->outcome.drop_reason))
+        report_dropped(end);
 }
 
 static void report_later(const lii_lease_end *end, li_status removed)

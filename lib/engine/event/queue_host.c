@@ -40,6 +40,20 @@ static void queue_read_failed(void *user, const char *cause, const char *detail)
     lii_outage_report(&engine->outages.queue, LII_METHOD_STATE, &failure);
 }
 
+/* id and lane may be NULL. */
+static void report_unreadable(li_engine *engine, const li_id *id, const char *lane, const char *why)
+{
+    const lii_loss loss = { .kind = LII_LOSS_UNREADABLE, .function = lane, .count = 1, .is_logged = lii_journal_logs(engine) };
+    char text[LI_ID_TEXT_SIZE];
+
+    if (!id || !lane) {
+        lii_loss_report(engine, &loss, "a stored event cannot be read, and is quarantined: %s", why);
+        return;
+    }
+    li_id_format(id, text);
+    lii_loss_report(engine, &loss, "%s %s: the stored event cannot be read, and is quarantined: %s", lane, text, why);
+}
+
 /* An event set aside is dropped, and one that was set aside while the queue opened was accepted before us (REL-1, REL-2). */
 static void queue_note(void *user, int32_t what, const li_id *id, const char *lane, const char *why)
 {
@@ -65,6 +79,7 @@ static void queue_note(void *user, int32_t what, const li_id *id, const char *la
     lii_outcome_counted(engine, LI_EVENT_DROPPED, 1);
     lii_journal(engine, LI_STEP_QUARANTINED, id, lane ? lane : "", 0, why);
     lii_journal(engine, LI_STEP_DROPPED, id, lane ? lane : "", 0, li_drop_name(LI_DROP_UNREADABLE));
+    report_unreadable(engine, id, lane, why);
     pthread_mutex_lock(&engine->lock);
     engine->locked.sums.async_events_dropped++;
     engine->locked.sums.dropped++;

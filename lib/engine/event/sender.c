@@ -137,6 +137,7 @@ const char *lii_record_function(li_engine *engine, const li_record *record)
 void lii_record_discarded(li_engine *engine, const li_record *record, const char *lane, uint32_t starts,
                           uint32_t n_attempts, const char *why)
 {
+    const lii_loss loss = { .kind = LII_LOSS_DELIVERY, .function = lane, .count = 1 };
     int is_dead_letter = record->kind == LI_RECORD_DEAD_LETTER;
     const char *what = record->is_success ? "success record" : "failure record";
     char id[LI_ID_TEXT_SIZE];
@@ -155,7 +156,7 @@ void lii_record_discarded(li_engine *engine, const li_record *record, const char
     lii_journal(engine, LI_STEP_DELIVERY_FAILED, &record->id, lane, starts,
                 is_dead_letter ? "dead-letter" : "destination");
     li_id_format(&record->id, id);
-    lii_log(engine->logger, LI_LOG_WARN, "%s %s: discarded the %s for %.*s after %u %s: %s", lane, id,
+    lii_loss_report(engine, &loss, "%s %s: discarded the %s for %.*s after %u %s: %s", lane, id,
             is_dead_letter ? "dead letter" : what, LII_TEXT(record->target), (unsigned)n_attempts,
             n_attempts == 1 ? "attempt" : "attempts", why);
 }

@@ -403,6 +403,22 @@ static void owner_dead_letter(void *owner, size_t n)
     lii_explore_note_dead_letters(owner, n);
 }
 
+static void owner_exhausted(void *owner, const char *name, uint64_t n)
+{
+    const lii_loss loss = { .kind = LII_LOSS_RECEIVES, .count = n };
+
+    lii_loss_report(owner, &loss, "queue %s: deleted %llu %s beyond its max_receive_count, because it has no dead-letter queue", name,
+                    (unsigned long long)n, n == 1 ? "message" : "messages");
+}
+
+static void owner_expired(void *owner, const char *name, uint64_t n)
+{
+    const lii_loss loss = { .kind = LII_LOSS_EXPIRED, .count = n };
+
+    lii_loss_report(owner, &loss, "queue %s: deleted %llu %s at the end of the retention period", name, (unsigned long long)n,
+                    n == 1 ? "message" : "messages");
+}
+
 static void owner_submitted(void *owner)
 {
     lii_queue_changed(owner);
@@ -449,6 +465,8 @@ li_status lii_local_queues_keep(li_engine *engine, const li_store_ops *store, vo
     host->writing = owner_writing;
     host->written = owner_written;
     host->dead_letter = owner_dead_letter;
+    host->expired = owner_expired;
+    host->exhausted = owner_exhausted;
     snprintf(host->arn, sizeof host->arn, "arn:%.20s:sqs:%.64s:%.64s:", li_engine_get_partition(engine), li_engine_get_region(engine),
              li_engine_get_account(engine));
     if ((engine->queue_ops.caps & LI_QUEUE_SHARED) && engine->queue == self)

@@ -27,6 +27,31 @@ typedef struct registry {
     atomic_int has_provider;
 } registry;
 
+static uint64_t count_unfinished(li_local_stream *s)
+{
+    uint64_t n = 0;
+
+    pthread_mutex_lock(&s->lock);
+    for (size_t i = 0; i < s->n_shards; i++)
+        n += lii_stream_unread_locked(s, &s->shards[i]);
+    pthread_mutex_unlock(&s->lock);
+    return n;
+}
+
+/* Streams are only added at the head of the list, so the walk needs no lock. */
+static void count_unstored_records(void *self, lii_unstored *unstored)
+{
+    registry *all = self;
+    li_local_stream *s;
+
+    pthread_mutex_lock(&all->lock);
+    s = all->streams;
+    pthread_mutex_unlock(&all->lock);
+    for (; s; s = s->next)
+        if (!s->table[0])
+            lii_unstored_add(unstored, s->name, count_unfinished(s));
+}
+
 static void *registry_create(li_engine *engine)
 {
     const li_allocator *allocator = lii_engine_allocator(engine);
@@ -36,6 +61,7 @@ static void *registry_create(li_engine *engine)
         all->allocator = allocator;
         pthread_mutex_init(&all->lock, NULL);
         lii_table_init(&all->by_name, allocator);
+        lii_registry_unstored(engine, LII_REGISTRY_LOCAL_STREAMS, count_unstored_records);
     }
     return all;
 }

@@ -320,15 +320,46 @@ static void trim_first(li_local_stream *s, lii_shard *shard)
     lii_stream_record_release(s, r);
 }
 
+/* Whether a mapping reads the shard. It then reports the records that expire before it has fetched them. */
+static int has_reader_locked(const li_local_stream *s, const lii_shard *shard)
+{
+    size_t number = (size_t)(shard - s->shards);
+
+    for (const lii_stream_reader *reader = s->readers; reader; reader = reader->next)
+        if (number < reader->n_positions && reader->positions[number].is_started)
+            return 1;
+    return 0;
+}
+
+/* Deletes the shard's expired records. Returns how many of them are unfinished, unless a mapping reports those. */
+static uint64_t trim_shard_locked(li_local_stream *s, lii_shard *shard, uint64_t now_ms)
+{
+    uint64_t n_unread = 0;
+
+    while (shard->n > 0) {
+        const lii_stream_record *first = shard->records[shard->first];
+
+        if (now_ms <= first->arrival_ms || now_ms - first->arrival_ms <= s->retention_ms)
+            break;
+        if (first->sequence > shard->finished && !has_reader_locked(s, shard))
+            n_unread++;
+        trim_first(s, shard);
+    }
+    return n_unread;
+}
+
 void lii_stream_trim_locked(li_local_stream *s)
 {
     uint64_t now_ms = lii_engine_steady_ms(s->engine);
-    size_t i;
+    uint64_t n_unread = 0;
 
-    for (i = 0; i < s->n_shards; i++)
-        while (s->shards[i].n > 0 && now_ms > s->shards[i].records[s->shards[i].first]->arrival_ms &&
-               now_ms - s->shards[i].records[s->shards[i].first]->arrival_ms > s->retention_ms)
-            trim_first(s, &s->shards[i]);
+    for (size_t i = 0; i < s->n_shards; i++)
+        n_unread += trim_shard_locked(s, &s->shards[i], now_ms);
+    if (n_unread > 0)
+        lii_loss_report(s->engine, &(lii_loss){ .kind = LII_LOSS_EXPIRED, .count = n_unread },
+                        "%s %s: deleted %llu %s that no mapping has read, at the end of the retention period",
+                        s->kind->is_topic ? "topic" : "stream", s->name, (unsigned long long)n_unread,
+                        n_unread == 1 ? "record" : "records");
 }
 
 /* Records that no mapping has read yet count as unread, so that a mapping that is created later finds them. */

@@ -179,7 +179,8 @@ static void log_failure(const lii_polled_batch *b)
 static void warn_of_ignored_report(li_mapping *m, li_slice response)
 {
     static const char member[] = "batchItemFailures";
-    lii_json_value failures, first;
+    lii_json_value failures, failure;
+    uint64_t n = 0;
     size_t at = 0;
 
     if (response.len == 0 || !lii_memmem(response.ptr, response.len, member, strlen(member)))
@@ -187,10 +188,10 @@ static void warn_of_ignored_report(li_mapping *m, li_slice response)
     if (lii_json_check(response.ptr, response.len, LII_JSON_DEPTH, NULL) != 0)
         return;
     failures = lii_json_get(lii_json_root(response.ptr, response.len), member, LI_Z);
-    if (failures.type == LII_JSON_ARRAY && lii_json_next(failures, &at, NULL, &first))
-        lii_incident_report(m, LII_INCIDENT_WARNING, 1,
-                            " ignores the handler's batchItemFailures, so those records are not retried; "
-                            "add ReportBatchItemFailures to its FunctionResponseTypes");
+    while (failures.type == LII_JSON_ARRAY && lii_json_next(failures, &at, NULL, &failure))
+        n++;
+    if (n > 0)
+        lii_incident_ignored_failures(m, n);
 }
 
 static void read_result(lii_polled_batch *b, const li_invoke_result *result)

@@ -204,7 +204,7 @@ END_TEST
 
 /* ---- silence */
 
-START_TEST(test_rel_41_without_a_logger_the_library_writes_nothing_and_goes_on)
+START_TEST(test_rel_41_without_a_logger_a_virtual_clock_prints_nothing)
 {
     FILE *said = tmpfile();
     int out = dup(STDOUT_FILENO), error = dup(STDERR_FILENO);
@@ -295,7 +295,7 @@ Suite *suite_statements(void)
     tcase_add_test(all, test_esm_80_errors_take_none_from_one_that_reports_single_records);
     tcase_add_test(all, test_esm_228_a_filter_leaves_the_bytes_of_a_body_as_they_are);
     tcase_add_test(all, test_inv_402_who_polls_again_before_answering_gets_another_invocation);
-    tcase_add_test(all, test_rel_41_without_a_logger_the_library_writes_nothing_and_goes_on);
+    tcase_add_test(all, test_rel_41_without_a_logger_a_virtual_clock_prints_nothing);
     tcase_add_test(all, test_trg_103_a_websocket_event_names_its_route_its_type_and_its_connection);
     suite_add_tcase(suite, all);
     return suite;
