@@ -411,6 +411,36 @@ START_TEST(test_a_consumer_without_a_logger_prints_a_loss_once)
 }
 END_TEST
 
+static int32_t accept_record(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    (void)invocation;
+    (void)record;
+    (void)user;
+    return LI_DONE;
+}
+
+START_TEST(test_a_topic_loses_only_the_records_that_its_consumer_has_not_finished)
+{
+    li_local_stream_options options = LI_LOCAL_STREAM_OPTIONS_INIT;
+    li_consume_options consumer = LI_CONSUME_OPTIONS_INIT;
+    li_local_stream *topic;
+
+    open_engine(_i);
+    options.name = li_z("orders");
+    MUST(li_local_log_new(engine, &options, &topic, &err));
+    consumer.group = "billing";
+    MUST(li_consume(engine, NULL, NULL, "orders", accept_record, &consumer, NULL, &err));
+    run();
+    for (int i = 0; i < 3; i++)
+        MUST(li_local_log_put(topic, 0, "key", LI_Z, "data", LI_Z, NULL));
+    run();
+    ck_assert_uint_eq(lii_unstored_count(engine), 0);
+    MUST(li_local_log_put(topic, 0, "key", LI_Z, "data", LI_Z, NULL));
+    free_engine();
+    check_reported("dropped 1 unfinished record,");
+}
+END_TEST
+
 START_TEST(test_messages_expire_without_a_mapping)
 {
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
@@ -664,6 +694,7 @@ Suite *suite_loss(void)
     tcase_add_loop_test(all, test_a_mapping_discards_records, 0, N_MODES);
     tcase_add_loop_test(all, test_a_mapping_ignores_reported_failures, 0, N_MODES);
     tcase_add_loop_test(all, test_a_consumer_without_a_logger_prints_a_loss_once, 0, N_MODES);
+    tcase_add_loop_test(all, test_a_topic_loses_only_the_records_that_its_consumer_has_not_finished, 0, N_MODES);
     tcase_add_loop_test(all, test_messages_expire_without_a_mapping, 0, N_MODES);
     tcase_add_loop_test(all, test_a_fifo_message_is_received_too_often, 0, N_MODES);
     tcase_add_loop_test(all, test_records_expire_without_a_mapping, 0, N_MODES);
