@@ -201,8 +201,7 @@ static void host_report(void *host, int32_t incident, const li_source_lane *lane
     if (incident == LI_SOURCE_SKIPPED && n == 0)
         lii_incident_report(m, LII_INCIDENT_DROPPED, 1, " skips an unknown number of records of %.*s: %s", LII_TEXT(where), text);
     else if (incident == LI_SOURCE_SKIPPED)
-        lii_incident_report(m, LII_INCIDENT_DROPPED, n, " skips %llu %s of %.*s: %s", (unsigned long long)n, n == 1 ? "record" : "records",
-                            LII_TEXT(where), text);
+        lii_incident_skipped(m, n, where, text);
     else if (incident == LI_SOURCE_COMMIT_FAILED)
         lii_incident_report(m, LII_INCIDENT_COMMIT, 1, " could not commit %.*s: %s", LII_TEXT(where), text);
     else if (lane)

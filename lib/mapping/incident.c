@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "mapping/local/stream.h"
 
 enum { LINES_A_MINUTE = 20, MINUTE_MS = 60000, TEXT_SIZE = 2048 };
 
@@ -84,6 +85,30 @@ void lii_incident_report(li_mapping *m, lii_incident incident, uint64_t n, const
     log_within_budget(m, incident, text);
     if (incident == LII_INCIDENT_DROPPED)
         report_lost_records(m, LII_LOSS_MAPPING_RECORDS, n, text);
+}
+
+static int reads_local_source(const li_mapping *m)
+{
+    const li_source_ops *ops = m->source.ops;
+
+    return m->is_local || ops == lii_kind_stream.ops || ops == lii_kind_table_stream.ops || ops == lii_kind_topic.ops;
+}
+
+/* A local source has reported its expired records itself, because a disabled or stalled mapping would not. The
+ * mapping then only counts them, and tells a logger that it was affected. */
+void lii_incident_skipped(li_mapping *m, uint64_t n, li_slice where, const char *why)
+{
+    char text[TEXT_SIZE];
+
+    snprintf(text, sizeof text, " skips %llu %s of %.*s: %s", (unsigned long long)n, n == 1 ? "record" : "records",
+             LII_TEXT(where), why);
+    if (!reads_local_source(m)) {
+        lii_incident_report(m, LII_INCIDENT_DROPPED, n, "%s", text);
+        return;
+    }
+    lii_incident_count(m, LII_INCIDENT_DROPPED, n);
+    if (lii_engine_logger(m->engine) || li_clock_is_virtual(li_engine_get_clock(m->engine)))
+        log_within_budget(m, LII_INCIDENT_DROPPED, text);
 }
 
 void lii_incident_ignored_failures(li_mapping *m, uint64_t n_records)

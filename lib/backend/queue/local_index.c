@@ -306,7 +306,7 @@ void lii_local_expire(li_local_queue *q, uint64_t now_ms)
     q->n_expired += n_expired;
     pthread_mutex_unlock(&q->lock);
     lii_local_rows_write(&rows, NULL, NULL);         /* if this fails, they expire again after a restart */
-    if (n_expired > 0 && q->n_mappings == 0 && q->host.expired)
+    if (n_expired > 0 && q->host.expired)
         q->host.expired(q->host.owner, q->name, n_expired);
 }
 

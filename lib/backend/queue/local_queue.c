@@ -462,11 +462,6 @@ uint64_t lii_local_queue_take_expired(li_local_queue *q)
     return q->n_expired > 0 ? atomic_exchange(&q->n_expired, 0) : 0;
 }
 
-void lii_local_queue_count_mapping(li_local_queue *q, int change)
-{
-    atomic_fetch_add(&q->n_mappings, change);
-}
-
 uint64_t lii_local_queue_unstored(li_local_queue *q)
 {
     uint64_t n;

@@ -36,7 +36,7 @@ typedef struct lii_local_host {
     void (*writing)(void *owner, int is_submit); /* called before each write or submit; may be NULL */
     void (*written)(void *owner, int is_submit, li_status status); /* called with its result; may be NULL */
     void (*dead_letter)(void *owner, size_t n); /* called when n messages have moved to the dead-letter queue; may be NULL */
-    /* called without a lock when retention has deleted n messages that no mapping will report; may be NULL */
+    /* called without a lock when retention has deleted n messages; may be NULL */
     void (*expired)(void *owner, const char *name, uint64_t n);
     /* the same for messages beyond max_receive_count in a FIFO queue without a dead-letter queue */
     void (*exhausted)(void *owner, const char *name, uint64_t n);
@@ -101,7 +101,6 @@ li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, s
 /* For a mapping's progress. Neither asks a database, so a shared queue leaves the figures unchanged and counts nothing. */
 void lii_local_queue_backlog(li_local_queue *queue, int64_t *n_due, int64_t *age_ms);
 uint64_t lii_local_queue_take_expired(li_local_queue *queue); /* how many messages retention has deleted since the last call */
-void lii_local_queue_count_mapping(li_local_queue *queue, int change); /* one begins (1) or ceases (-1) to call that */
 uint64_t lii_local_queue_unstored(li_local_queue *queue); /* how many messages are only in memory. It calls nothing of the host */
 
 /* A shutdown has kept these messages from being processed: take their last receive off their receive count, once. They stay hidden

@@ -76,7 +76,6 @@ struct li_local_queue {
     atomic_ullong delay_ms;
     atomic_ullong expiry_ms;             /* when lii_local_expire next looks at the messages */
     atomic_ullong n_expired;             /* by retention, since a mapping last asked */
-    atomic_int n_mappings;               /* that read the queue, and so report expired messages */
     atomic_int is_content_based;
     atomic_int is_group_scoped;
     atomic_int is_strict;

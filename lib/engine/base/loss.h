@@ -17,7 +17,7 @@ typedef enum lii_loss_kind {
     LII_LOSS_TRIGGER_EVENT,    /* a trigger could not deliver it, or still has it in memory when the engine stops */
     LII_LOSS_MAPPING_RECORDS,  /* a mapping has discarded them, or its source has skipped them */
     LII_LOSS_IGNORED_FAILURES, /* a handler has reported them to a mapping without ReportBatchItemFailures */
-    LII_LOSS_EXPIRED,          /* messages or records of a local queue or stream that no mapping reads */
+    LII_LOSS_EXPIRED,          /* unread messages or records that a local queue or stream has deleted for their age */
     LII_LOSS_RECEIVES,        /* messages of a local FIFO queue beyond max_receive_count, without a dead-letter queue */
     LII_LOSS_UNSTORED_EVENTS, /* this and the next two are only in memory when the engine ends */
     LII_LOSS_UNSTORED_MESSAGES,

@@ -56,10 +56,7 @@ static li_status local_open(void *self, const li_source_host *host, li_error *er
     s->host = host;
     if (host->hides)
         host->hides(host->host, li_local_queue_get_visibility_timeout_ms(s->queue));
-    if (li_local_queue_listen(s->queue, on_change, (void *)(uintptr_t)host) != LI_OK)
-        return lii_no_memory(err, "a queue's listener");
-    lii_local_queue_count_mapping(s->queue, 1);
-    return LI_OK;
+    return li_local_queue_listen(s->queue, on_change, (void *)(uintptr_t)host) == LI_OK ? LI_OK : lii_no_memory(err, "a queue's listener");
 }
 
 static li_status local_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
@@ -335,7 +332,6 @@ static void local_close(void *self)
     if (lii_local_queue_is_shared(s->queue))
         lii_shared_flush(s->queue);
     li_local_queue_listen(s->queue, NULL, (void *)(uintptr_t)s->host);
-    lii_local_queue_count_mapping(s->queue, -1);
 }
 
 static void local_free(void *self)

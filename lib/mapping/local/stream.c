@@ -320,18 +320,23 @@ static void trim_first(li_local_stream *s, lii_shard *shard)
     lii_stream_record_release(s, r);
 }
 
-/* Whether a mapping reads the shard. It then reports the records that expire before it has fetched them. */
-static int has_reader_locked(const li_local_stream *s, const lii_shard *shard)
+/* Whether a mapping has yet to fetch the record. If none reads the shard, it is unread unless one has finished it. */
+static int is_unread_locked(const li_local_stream *s, const lii_shard *shard, const lii_stream_record *record)
 {
     size_t number = (size_t)(shard - s->shards);
+    int has_reader = 0;
 
-    for (const lii_stream_reader *reader = s->readers; reader; reader = reader->next)
-        if (number < reader->n_positions && reader->positions[number].is_started)
+    for (const lii_stream_reader *reader = s->readers; reader; reader = reader->next) {
+        if (number >= reader->n_positions || !reader->positions[number].is_started)
+            continue;
+        if (reader->positions[number].after < record->sequence)
             return 1;
-    return 0;
+        has_reader = 1;
+    }
+    return !has_reader && record->sequence > shard->finished;
 }
 
-/* Deletes the shard's expired records. Returns how many of them are unfinished, unless a mapping reports those. */
+/* Deletes the shard's expired records, and returns how many of them were unread. */
 static uint64_t trim_shard_locked(li_local_stream *s, lii_shard *shard, uint64_t now_ms)
 {
     uint64_t n_unread = 0;
@@ -341,7 +346,7 @@ static uint64_t trim_shard_locked(li_local_stream *s, lii_shard *shard, uint64_t
 
         if (now_ms <= first->arrival_ms || now_ms - first->arrival_ms <= s->retention_ms)
             break;
-        if (first->sequence > shard->finished && !has_reader_locked(s, shard))
+        if (!shard->is_revoked && is_unread_locked(s, shard, first))
             n_unread++;
         trim_first(s, shard);
     }
@@ -357,7 +362,7 @@ void lii_stream_trim_locked(li_local_stream *s)
         n_unread += trim_shard_locked(s, &s->shards[i], now_ms);
     if (n_unread > 0)
         lii_loss_report(s->engine, &(lii_loss){ .kind = LII_LOSS_EXPIRED, .count = n_unread },
-                        "%s %s: deleted %llu %s that no mapping has read, at the end of the retention period",
+                        "%s %s: deleted %llu unread %s at the end of the retention period",
                         s->kind->is_topic ? "topic" : "stream", s->name, (unsigned long long)n_unread,
                         n_unread == 1 ? "record" : "records");
 }

@@ -407,7 +407,7 @@ START_TEST(test_a_consumer_without_a_logger_prints_a_loss_once)
     MUST(li_consume(engine, NULL, NULL, "orders", fail_record, &options, NULL, &err));
     send_messages("orders", 2);
     pass_ms(61000);
-    check_reported("retention period");
+    check_reported_as("retention period", "skips 2 records of");
 }
 END_TEST
 
@@ -456,6 +456,33 @@ START_TEST(test_messages_expire_without_a_mapping)
 }
 END_TEST
 
+START_TEST(test_a_disabled_mapping_does_not_hide_or_repeat_an_expiry)
+{
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    li_local_stream *stream;
+    li_mapping *mapping;
+
+    open_engine(_i);
+    MUST(li_function_add(engine, "ship", succeed, NULL, &err));
+    stream = add_stream(0);
+    spec.source_arn = li_z(li_local_stream_get_arn(stream));
+    spec.function = li_z("ship");
+    spec.position = LI_POSITION_TRIM_HORIZON;
+    MUST(li_mapping_create(engine, &spec, &mapping, &err));
+    run();
+    MUST(li_mapping_set_enabled(engine, li_mapping_get_uuid(mapping), LI_Z, 0, &err));
+    run();
+    MUST(li_local_stream_put(stream, "key", LI_Z, "data", LI_Z, NULL));
+    pass_ms(61000);
+    MUST(li_local_stream_put(stream, "key", LI_Z, "data", LI_Z, NULL));
+    check_reported("stream clicks: deleted 1 unread record");
+    MUST(li_mapping_set_enabled(engine, li_mapping_get_uuid(mapping), LI_Z, 1, &err));
+    pass_ms(5000);
+    free_engine();
+    check_reported_as("\n", "stream clicks: deleted");
+}
+END_TEST
+
 START_TEST(test_a_fifo_message_is_received_too_often)
 {
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
@@ -491,8 +518,8 @@ START_TEST(test_records_expire_without_a_mapping)
     MUST(li_local_stream_put(stream, "key", LI_Z, "data", LI_Z, NULL));
     pass_ms(500);
     MUST(li_local_stream_put(stream, "key", LI_Z, "data", LI_Z, NULL));
-    check_reported("stream clicks: deleted 2 records that no mapping has read");
-    check_reported("no mapping has read");
+    check_reported("stream clicks: deleted 2 unread records");
+    check_reported("unread record");
     pass_ms(2000);
     check_reported("expired messages and records: 1 more");
 }
@@ -696,6 +723,7 @@ Suite *suite_loss(void)
     tcase_add_loop_test(all, test_a_consumer_without_a_logger_prints_a_loss_once, 0, N_MODES);
     tcase_add_loop_test(all, test_a_topic_loses_only_the_records_that_its_consumer_has_not_finished, 0, N_MODES);
     tcase_add_loop_test(all, test_messages_expire_without_a_mapping, 0, N_MODES);
+    tcase_add_loop_test(all, test_a_disabled_mapping_does_not_hide_or_repeat_an_expiry, 0, N_MODES);
     tcase_add_loop_test(all, test_a_fifo_message_is_received_too_often, 0, N_MODES);
     tcase_add_loop_test(all, test_records_expire_without_a_mapping, 0, N_MODES);
     tcase_add_loop_test(all, test_an_engine_that_was_never_started_ends_with_an_event, 0, N_MODES);
