@@ -355,6 +355,7 @@ static uint64_t trim_shard_locked(li_local_stream *s, lii_shard *shard, uint64_t
 
 void lii_stream_trim_locked(li_local_stream *s)
 {
+    const char *noun = s->kind->is_topic ? "topic" : "stream";
     uint64_t now_ms = lii_engine_steady_ms(s->engine);
     uint64_t n_unread = 0;
 
@@ -362,9 +363,8 @@ void lii_stream_trim_locked(li_local_stream *s)
         n_unread += trim_shard_locked(s, &s->shards[i], now_ms);
     if (n_unread > 0)
         lii_loss_report(s->engine, &(lii_loss){ .kind = LII_LOSS_EXPIRED, .count = n_unread },
-                        "%s %s: deleted %llu unread %s at the end of the retention period",
-                        s->kind->is_topic ? "topic" : "stream", s->name, (unsigned long long)n_unread,
-                        n_unread == 1 ? "record" : "records");
+                        "%s %s: deleted %llu unread %s at the end of the retention period", noun, s->name,
+                        (unsigned long long)n_unread, n_unread == 1 ? "record" : "records");
 }
 
 /* Records that no mapping has read yet count as unread, so that a mapping that is created later finds them. */
