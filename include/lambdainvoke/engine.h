@@ -1,6 +1,6 @@
 /* engine.h - make an engine, drive it with threads or from your own loop, configure it, and end it.
  *
- * Threaded: li_engine_start(n) and forget. Driven: no workers; the embedder calls li_engine_step from its own loop,
+ * Threaded: li_engine_serve in a service's main, or else li_engine_start and li_engine_shutdown. Driven: no workers; the embedder calls li_engine_step from its own loop,
  * or li_clock_advance of a virtual clock does. Both run the same state machine. In driven mode handlers, callbacks and
  * backends are called on the thread that steps, waits or invokes. */
 #ifndef LAMBDAINVOKE_ENGINE_H
@@ -60,7 +60,7 @@ LI_API li_status li_engine_new(li_engine **engine, const li_engine_options *opti
 /* End the engine and all it owns: functions, triggers, mappings, local queues, backends. NULL is fine. Events still in
  * a queue in memory are dropped with reason engine-freed, one journal line each; in a durable queue they stay.
  * The number of dropped events is logged as a warning, or at LI_LOG_INFO on a virtual clock.
- * Errors: LI_E_BUSY work in flight (a handler runs, an event is leased) or threads run: stop first; the engine is whole.
+ * Errors: LI_E_BUSY work in flight (a handler runs, an event is leased) or threads run: call li_engine_shutdown first.
  * Threads: one, when no other call is under way. Spec: REL-43, REL-65. Since 0.1. */
 LI_API li_status li_engine_free(li_engine *engine);
 
@@ -92,7 +92,30 @@ LI_API void li_engine_abandon(li_engine *engine);
  *         LI_E_NOMEM threads cannot be made: none is left; LI_E_NOTSUP on WebAssembly. Threads: any. Spec: REL-49. Since 0.1. */
 LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err);
 
-/* Stop gracefully: refuse new work, wait for running work, and end the threads. Running work is every invocation that has started,
+/* Run a service until SIGTERM or SIGINT, and then do li_engine_shutdown. Call it at the end of main, and li_engine_free after it.
+ * A second signal ends the grace period, unless it repeats the first within 100 ms. To stop itself, a program calls kill(getpid(), SIGTERM).
+ * The program needs no signal mask, and may have threads of its own. The earlier signal actions are restored at the end.
+ * Each change of li_engine_check and li_engine_check_backends is logged as a warning. An engine without a logger gets li_logger_stderr().
+ *   n_workers  as in li_engine_start; ignored if the workers run already
+ *   grace_ms   the deadline of the shutdown; 0: 8 seconds, because Docker kills a process after 10
+ * Errors: LI_E_TIMEOUT handlers still run, and may use main's variables: call fflush(stdout) and _Exit(1). LI_E_STATE another thread is in this
+ *         function, or the engine is stopping. LI_E_NOTSUP on Windows and WebAssembly. Those of li_engine_start and li_engine_shutdown.
+ * Threads: one in a process. Since 0.9. */
+LI_API li_status li_engine_serve(li_engine *engine, uint32_t n_workers, uint64_t grace_ms, li_error *err);
+
+/* Finish the running work, store its results and end the workers, within one deadline. Call li_engine_free next.
+ * Stored jobs and the records of brokers wait for the next start. Due work that is only in memory still runs, except in the last quarter of
+ * the time, or in the last second if that is less. Delayed events and later retries are not awaited.
+ * Without workers, call it on your loop's thread, where it runs the handlers. It cannot interrupt those, or a call of the storage.
+ *   deadline_ms  real milliseconds; 0: 8 seconds
+ *   n_left       receives the number of events, messages and records that are only in memory, and are lost with the engine; may be NULL
+ * Errors: LI_E_TIMEOUT handlers still run or are pending; err and the log name their functions. Call this again, or exit with _Exit, because
+ *         the engine cannot be freed. Their stored jobs then run again, and use no attempt. LI_E_MISUSE inside a handler or callback.
+ * Threads: one at a time. Since 0.9. */
+LI_API li_status li_engine_shutdown(li_engine *engine, uint64_t deadline_ms, uint64_t *n_left, li_error *err);
+
+/* The second step of li_engine_shutdown, for a binding or for a pause of the workers. Unlike that call, it starts no event that waits in memory.
+ * It refuses new work, waits for running work, and ends the threads. Running work is every invocation that has started,
  * including pending handlers, batches of mappings and durable functions, together with its acknowledgement and its record for a
  * destination. Queued events, records and messages stay in their queues. Afterwards the engine can be started or driven again.
  * In poll mode, callers may still take due events from memory, and may pause for the function's timeout. If they stay idle until the
@@ -111,8 +134,8 @@ LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error
 LI_API li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
                                 void (*report)(void *user, const li_id *id, const char *function), void *user);
 
-/* Prepare for the exit of the process, and check whether the engine is idle. This function does not wait: call it until it returns LI_OK
- * or your time is up, and then call li_engine_stop, which ends the drain. Keep stepping a driven engine meanwhile.
+/* The first step of li_engine_shutdown, for a binding whose loop must not block. It is no way to wait for stored jobs, because it stops them.
+ * Call it until it returns LI_OK or your time is up, and then call li_engine_stop, which ends the drain. Keep stepping a driven engine meanwhile.
  * A draining engine starts no events from a durable queue and no batches from sources that outlive the process. It continues with events
  * and local messages that are in memory only, because they would be lost, and with durable functions while a caller waits for one.
  * It accepts all calls and events, so that running handlers can use it from anywhere. Turn other callers away yourself.
@@ -127,7 +150,7 @@ typedef int32_t (*li_interruptible)(void *user, const li_invocation *invocation)
  * It waits for running handlers as li_engine_stop does, and interrupts each invocation that stays pending for grace_ms. Its caller gets the
  * error Engine.Closed. Its event or batch stays in its queue, and uses up no retry. A late response fails with LI_E_STATE, and must not be made
  * after the engine is freed. A driven engine interrupts all invocations at once, and is stepped for at most grace_ms to store their results.
- * On a virtual clock it is not stepped, and events stay unfinished.
+ * On a virtual clock it is not stepped, and events stay unfinished. After 5 seconds, it logs what it waits for, without a logger to stderr.
  *   grace_ms       real milliseconds; 0: only refuse new work, until a later call completes the stop
  *   may_interrupt  chooses among the invocations of an engine with workers, which waits for the others; NULL: all
  * Errors: LI_E_MISUSE inside a handler or callback, where the call only refuses new work; LI_E_FORKED. Threads: one at a time. Since 0.8. */

@@ -7,10 +7,13 @@
  *
  * The variables of an application's callbacks may be gone when the C++ destructor runs, so it sets close.callbacks to 0
  * for an engine without workers. Each place that could call the application during a close asks lii_skips_callbacks. */
+#include "base/log.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
 #include "engine/invocation/poll.h"
 #include "engine/stop.h"
+
+enum { CLOSE_WARNS_AFTER_S = 5 };
 
 typedef struct engine_closing {
     li_engine *engine;
@@ -38,14 +41,41 @@ static void interrupt_if_due_locked(const engine_closing *c, li_invocation *inv)
 }
 
 /* The deadlines are the timers of invocations. If moving one hides another, the next call finds that. */
-static void interrupt_due_locked(void *closing)
+static void interrupt_due_locked(const engine_closing *c)
 {
-    const engine_closing *c = closing;
     const lii_heap_node *node;
     size_t at = 0;
 
     while ((node = lii_heap_next(&c->engine->locked.timers.deadlines, &at)) != NULL)
         interrupt_if_due_locked(c, ((const lii_timer *)(const void *)node)->user);
+}
+
+/* Logs once what the close waits for, and opens the lock for that. The wait can last an hour, and looks like a
+ * deadlock, so an engine without a logger uses the standard error. */
+static void warn_of_long_wait_locked(li_engine *engine)
+{
+    const li_logger *logger = engine->logger;
+    char what[LII_RUNNING_TEXT_SIZE];
+
+    if (engine->locked.close_warns_ns == 0)
+        engine->locked.close_warns_ns = lii_os_now_ns() + CLOSE_WARNS_AFTER_S * LI_SECOND_NS;
+    if (lii_os_now_ns() < engine->locked.close_warns_ns)
+        return;
+    engine->locked.close_warns_ns = LI_NEVER;
+    pthread_mutex_unlock(&engine->lock);
+    lii_stop_describe_running(engine, what);
+    lii_log(logger ? logger : li_logger_stderr(), LI_LOG_WARN,
+            "the engine has been closing for %d seconds, and waits for %s", CLOSE_WARNS_AFTER_S, what);
+    pthread_mutex_lock(&engine->lock);
+}
+
+static int review_close_locked(void *closing)
+{
+    const engine_closing *c = closing;
+
+    warn_of_long_wait_locked(c->engine);
+    interrupt_due_locked(c);
+    return 1;
 }
 
 /* ---- without workers */
@@ -63,6 +93,7 @@ static int has_unfinished_work_locked(li_engine *engine)
 
 static void await_change_locked(li_engine *engine)
 {
+    warn_of_long_wait_locked(engine);
     lii_os_cond_wait(&engine->changed, &engine->lock, lii_os_after_ms(LII_STOP_POLL_MS));
 }
 
@@ -200,7 +231,7 @@ li_status li_engine_close(li_engine *engine, uint64_t grace_ms, li_interruptible
         return LI_OK;
     closing.began_ns = lii_now_ns(engine);
     if (atomic_load(&engine->is_threaded))
-        return lii_stop(engine, UINT64_MAX, interrupt_due_locked, &closing);
+        return lii_stop(engine, UINT64_MAX, review_close_locked, &closing);
     close_driven(engine, grace_ms);
     return LI_OK;
 }

@@ -5,6 +5,8 @@
  * that start work look at the phase: event/lane.c, source/poller.c, and the entry points for calls and events. */
 #include "engine/stop.h"
 
+#include <stdio.h>
+
 #include "engine/base/calls.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
@@ -80,7 +82,7 @@ static void end_last_takes_if_quiet_locked(li_engine *engine, uint64_t deadline_
 
 /* Returns 0 if there is still work at the deadline. */
 static int wait_until_idle_locked(li_engine *engine, uint64_t deadline, uint64_t deadline_ms,
-                                  void (*review_locked)(void *user), void *user)
+                                  int (*keeps_waiting_locked)(void *user), void *user)
 {
     while (lii_phase(engine) == LII_PHASE_STOPPING && lii_has_work_locked(engine)) {
         uint64_t now = lii_os_now_ns();
@@ -89,11 +91,27 @@ static int wait_until_idle_locked(li_engine *engine, uint64_t deadline, uint64_t
         end_last_takes_if_quiet_locked(engine, deadline_ms, now < deadline ? (deadline - now) / LI_MS_NS : 0);
         if (now >= deadline)
             return 0;
-        if (review_locked)
-            review_locked(user);
+        if (keeps_waiting_locked && !keeps_waiting_locked(user))
+            return 0;
         lii_os_cond_wait(&engine->changed, &engine->lock, next < deadline ? next : deadline);
     }
     return 1;
+}
+
+/* Returns 0 if a worker is still alive at the deadline, such as one whose handler has outlasted its timeout. */
+static int wait_for_workers_locked(li_engine *engine, uint64_t deadline, int (*keeps_waiting_locked)(void *user),
+                                   void *user)
+{
+    if (!keeps_waiting_locked)
+        return lii_workers_end_locked(engine, deadline);
+    for (;;) {
+        uint64_t next = lii_os_after_ms(LII_STOP_POLL_MS);
+
+        if (lii_workers_end_locked(engine, next < deadline ? next : deadline))
+            return 1;
+        if (next >= deadline || !keeps_waiting_locked(user))
+            return 0;
+    }
 }
 
 static int is_running(const lii_env *env)
@@ -136,6 +154,50 @@ static void report_running(li_engine *engine, void (*report)(void *user, const l
         report(user, &one.id, one.function);
     }
     lii_buf_fini(&list);
+}
+
+/* The invocations of one function are reported one after another. */
+typedef struct running_text {
+    char *text;
+    size_t len;
+    const char *function; /* of the last invocation */
+    size_t n;             /* its invocations so far */
+} running_text;
+
+static void write_function(running_text *t)
+{
+    const char *before = t->len > 0 ? ", " : "the handlers of ";
+
+    if (t->n == 0 || t->len >= LII_RUNNING_TEXT_SIZE)
+        return;
+    t->len +=
+        (size_t)snprintf(t->text + t->len, LII_RUNNING_TEXT_SIZE - t->len, "%s%s (%zu)", before, t->function, t->n);
+}
+
+static void count_running(void *running_so_far, const li_id *id, const char *function)
+{
+    running_text *t = running_so_far;
+
+    (void)id;
+    if (function != t->function) {
+        write_function(t);
+        t->function = function;
+        t->n = 0;
+    }
+    t->n++;
+}
+
+void lii_stop_describe_running(li_engine *engine, char text[LII_RUNNING_TEXT_SIZE])
+{
+    static const char cut[] = "...";
+    running_text t = { .text = text };
+
+    report_running(engine, count_running, &t);
+    write_function(&t);
+    if (t.len == 0)
+        snprintf(text, LII_RUNNING_TEXT_SIZE, "a backend, an event source or a destination");
+    if (t.len >= LII_RUNNING_TEXT_SIZE)
+        memcpy(text + LII_RUNNING_TEXT_SIZE - sizeof cut, cut, sizeof cut);
 }
 
 static void tell_registries(li_engine *engine)
@@ -239,7 +301,7 @@ static void end_queue_threads(li_engine *engine)
     pthread_mutex_unlock(&engine->lock);
 }
 
-li_status lii_stop(li_engine *engine, uint64_t deadline_ms, void (*review_locked)(void *user), void *user)
+li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_locked)(void *user), void *user)
 {
     uint64_t deadline = lii_os_after_ms(deadline_ms);
     int is_threaded, is_stopped;
@@ -256,8 +318,8 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, void (*review_locked
     }
     give_back_locked(engine);
     if (is_threaded)
-        is_stopped = wait_until_idle_locked(engine, deadline, deadline_ms, review_locked, user) &&
-                     lii_workers_end_locked(engine, deadline);
+        is_stopped = wait_until_idle_locked(engine, deadline, deadline_ms, keeps_waiting_locked, user) &&
+                     wait_for_workers_locked(engine, deadline, keeps_waiting_locked, user);
     else
         is_stopped = !lii_has_work_locked(engine);
     if (is_stopped && atomic_load(&engine->is_closed)) {

@@ -1,4 +1,4 @@
-/* stop.h - the steps of a stop that close.c uses too. */
+/* stop.h - the steps of a stop that close.c, shutdown.c and serve.c use too. */
 #ifndef LII_ENGINE_STOP_H
 #define LII_ENGINE_STOP_H
 
@@ -10,10 +10,24 @@ enum { LII_STOP_POLL_MS = 5 };
 /* Makes an engine with workers refuse new work. */
 void lii_stop_begin_locked(li_engine *engine);
 
-/* li_engine_stop without its checks and its report. It calls review_locked, which may be NULL, while it waits. */
-li_status lii_stop(li_engine *engine, uint64_t deadline_ms, void (*review_locked)(void *user), void *user);
+/* li_engine_stop without its checks and its report. While it waits for workers, it calls keeps_waiting_locked, which
+ * may be NULL. That function may open the lock, and ends the wait early by returning 0. */
+li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_locked)(void *user), void *user);
+
+enum { LII_RUNNING_TEXT_SIZE = 200 };
+
+/* Writes what a stop waits for, such as "the handlers of mail (2), ship (1)". */
+void lii_stop_describe_running(li_engine *engine, char text[LII_RUNNING_TEXT_SIZE]);
 
 /* Stores the finished work, and tells the queue that the unfinished work was not interrupted by a crash. */
 void lii_stop_prepare_for_exit(li_engine *engine);
+
+/* Whether this thread may wait for the end of the engine. The error names the public function `call`. */
+li_status lii_shutdown_check(li_engine *engine, const char *call, li_error *err);
+
+/* li_engine_shutdown without that check. If is_cut_short, which may be NULL, returns 1 once, the deadline has come.
+ * It may be called with the engine's lock held. */
+li_status lii_shutdown(li_engine *engine, uint64_t deadline_ms, int (*is_cut_short)(void *user), void *user,
+                       li_error *err);
 
 #endif

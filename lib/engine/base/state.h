@@ -342,6 +342,7 @@ struct li_engine {
             lii_loss_limit limits[LII_N_LOSS_KINDS];
             uint64_t n_unstored[LII_N_LOSS_KINDS]; /* in the last report of work that is only in memory */
         } losses;
+        uint64_t close_warns_ns; /* close.c: when it logs what it waits for; 0: it has not waited yet */
         li_metrics sums;         /* all rooms add to it */
     } locked;
     pthread_cond_t work;             /* lock: something to do */

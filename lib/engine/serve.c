@@ -1,0 +1,115 @@
+/* serve.c - li_engine_serve, the main loop of a service. It starts the workers, logs each change of health until a
+ * signal arrives (base/os_signal.h), and then shuts the engine down (shutdown.c). */
+#include "base/log.h"
+#include "base/os_signal.h"
+#include "engine/stop.h"
+
+enum {
+    HEALTH_EVERY_MS = 1000,
+    REPEAT_WITHIN_MS = 100 /* timeout(1) sends its signal twice, to its child and to the process group */
+};
+
+static void read_health(li_engine *engine, li_error *health)
+{
+    li_status status;
+
+    *health = (li_error)LI_ERROR_INIT;
+    status = li_engine_check(engine, health);
+    if (status == LI_OK)
+        status = li_engine_check_backends(engine, health);
+    if (status == LI_OK)
+        *health = (li_error)LI_ERROR_INIT;
+    health->status = status;
+}
+
+/* The texts are not compared, because they contain durations. */
+static int is_same_health(const li_error *a, const li_error *b)
+{
+    return a->status == b->status && a->detail == b->detail && strcmp(a->subject, b->subject) == 0;
+}
+
+static void log_health(li_engine *engine, const li_error *health)
+{
+    if (health->status == LI_OK)
+        lii_log(engine->logger, LI_LOG_WARN, "health: ok");
+    else if (health->subject[0])
+        lii_log(engine->logger, LI_LOG_WARN, "health: failing: %s: %s", health->subject, health->text);
+    else
+        lii_log(engine->logger, LI_LOG_WARN, "health: failing: %s", health->text);
+}
+
+static void watch_health_until_signal(li_engine *engine, lii_os_signal *first)
+{
+    li_error before = LI_ERROR_INIT;
+    li_error now;
+
+    while (!lii_os_signals_wait(HEALTH_EVERY_MS, first)) {
+        read_health(engine, &now);
+        if (!is_same_health(&before, &now))
+            log_health(engine, &now);
+        before = now;
+    }
+}
+
+static int has_second_signal(void *first_signal)
+{
+    const lii_os_signal *first = first_signal;
+    lii_os_signal next;
+
+    if (!lii_os_signals_wait(0, &next))
+        return 0;
+    return next.number != first->number || next.at_ns > first->at_ns + REPEAT_WITHIN_MS * LI_MS_NS;
+}
+
+static li_status catch_stop_signals(li_error *err)
+{
+    int failed = lii_os_signals_catch();
+
+    if (failed == -ENOTSUP)
+        return lii_os_lacks(err, "li_engine_serve", "call li_engine_shutdown when the program is to end");
+    if (failed == -EBUSY)
+        return lii_error(err, LI_E_STATE, LI_DETAIL_NONE, NULL,
+                         "another thread is in li_engine_serve; for a second engine, call li_engine_start before that "
+                         "call, and li_engine_shutdown after it");
+    if (failed)
+        return lii_error(err, LI_E_IO, LI_DETAIL_NONE, NULL, "cannot create the pipe for signals: %s",
+                         strerror(-failed));
+    return LI_OK;
+}
+
+/* The logger is set first, so that it gets the warnings of the start. */
+static li_status start_service(li_engine *engine, uint32_t n_workers, li_error *err)
+{
+    const li_logger *given = engine->logger;
+    li_status status = LI_OK;
+
+    if (!given)
+        engine->logger = li_logger_stderr();
+    if (!atomic_load(&engine->is_threaded))
+        status = li_engine_start(engine, n_workers, err);
+    if (status != LI_OK)
+        engine->logger = given;
+    return status;
+}
+
+li_status li_engine_serve(li_engine *engine, uint32_t n_workers, uint64_t grace_ms, li_error *err)
+{
+    li_status status = lii_shutdown_check(engine, "li_engine_serve", err);
+    lii_os_signal first;
+
+    if (status != LI_OK)
+        return status;
+    if (li_engine_is_stopping(engine)) /* it would wait for a signal, and start no job */
+        return lii_error(err, LI_E_STATE, LI_DETAIL_NONE, NULL,
+                         "the engine is draining, stopping or closed; li_engine_stop ends a drain");
+    status = catch_stop_signals(err);
+    if (status != LI_OK)
+        return status;
+    status = start_service(engine, n_workers, err);
+    if (status == LI_OK) {
+        watch_health_until_signal(engine, &first);
+        status = lii_shutdown(engine, grace_ms, has_second_signal, &first, err);
+    }
+    lii_os_signals_release();
+    return status;
+}
