@@ -4,6 +4,10 @@
 
 #include <lambdainvoke/function.hpp>
 
+#include <cstdio>
+#include <cstdlib>
+#include <iostream>
+
 namespace lambdainvoke
 {
 
@@ -11,6 +15,28 @@ namespace internal
 {
 
 struct test_access;
+
+/* To the C functions, 0 means the default. */
+inline uint64_t deadline_ms(std::chrono::milliseconds deadline)
+{
+    return std::max<uint64_t>(milliseconds(deadline), 1);
+}
+
+/* Ends the process without destructors, whose objects running handlers may still use. A handler that is blocked in a
+ * stream, such as that of popen, holds its lock, so a second thread limits the wait for the flush. */
+[[noreturn]] inline void flush_and_exit()
+{
+    const auto exit_soon = [] {
+        std::this_thread::sleep_for(std::chrono::milliseconds(500));
+        std::_Exit(1);
+    };
+    caught([&] { std::thread(exit_soon).detach(); });
+    std::cout.flush();
+    std::fflush(stdout);
+    std::clog.flush();
+    std::fflush(nullptr);
+    std::_Exit(1);
+}
 
 } // namespace internal
 
@@ -60,9 +86,9 @@ class engine
     }
 
     /* Waits for running handlers, which may still use this object. With workers, it also waits for open responders until
-     * their timeouts, or for 3 seconds if stop() has returned false. The remaining invocations are interrupted: a caller
+     * their timeouts, or for 3 seconds if shutdown() or stop() has timed out. The remaining invocations are interrupted: a caller
      * gets an error, and a stored job runs again after the next start, without using up an attempt. Events in memory are
-     * dropped, so call drain() first.
+     * dropped, so call shutdown() first. After 5 seconds, it logs what it waits for.
      *
      * Without workers, it stores the last results, and calls no callable but the logger, because their variables may be
      * gone. A record for a callable waits in the storage for the next start. In memory, its loss is logged.
@@ -408,7 +434,37 @@ class engine
         internal::checked(li_engine_start, get(), workers);
     }
 
-    /* The first step of a shutdown (li_engine_drain). It runs the due events and messages that are only in memory, and
+    /* Runs a service until SIGTERM or SIGINT, shuts it down, and returns 0 for main (li_engine_serve). It starts this
+     * number of workers unless they run. If handlers outlast the grace period, they may still use main's variables, so
+     * it flushes the output and ends the process with status 1. */
+    int serve(uint32_t workers = 0, std::chrono::milliseconds grace = std::chrono::seconds(8))
+    {
+        const internal::lifetime::use in_use(life_.get());
+        li_error detail = LI_ERROR_INIT;
+        const li_status status = li_engine_serve(get(), workers, internal::deadline_ms(grace), &detail);
+        if (status == LI_E_TIMEOUT)
+            internal::flush_and_exit();
+        check(status, &detail);
+        return 0;
+    }
+
+    /* Finishes the running handlers and the due work that is only in memory, and stops the workers (li_engine_shutdown).
+     * Returns false if handlers still run at the deadline, or if work is left in memory, which is lost with the engine.
+     * Without workers, the handlers run on this thread. */
+    bool shutdown(std::chrono::milliseconds deadline = std::chrono::seconds(8))
+    {
+        internal::lifetime *const life = life_.get(); /* a handler may destroy this object meanwhile */
+        const internal::lifetime::use in_use(life);
+        li_error detail = LI_ERROR_INIT;
+        uint64_t n_left = 0;
+        const li_status status = li_engine_shutdown(get(), internal::deadline_ms(deadline), &n_left, &detail);
+        if (status != LI_E_TIMEOUT)
+            check(status, &detail);
+        life->has_stop_timed_out = status == LI_E_TIMEOUT;
+        return status == LI_OK && n_left == 0;
+    }
+
+    /* The first step of shutdown(), and no way to wait for stored jobs (li_engine_drain). It runs the due events and messages that are only in memory, and
      * starts no more stored jobs. Returns false if work is still running or due after this real time. Delayed events
      * and later retries do not count. Without workers, the handlers run on this thread. */
     bool drain(std::chrono::milliseconds patience)
@@ -432,8 +488,8 @@ class engine
         }
     }
 
-    /* Stops the workers, and waits this long for running handlers and open responders. Returns false if some still run.
-     * Call drain() first if the engine has no workers, or if its waiting events are in memory. */
+    /* The second step of shutdown(). It stops the workers, and waits this long for running handlers and open responders.
+     * Returns false if some still run. Unlike shutdown(), it starts no event that waits in memory. */
     bool stop(std::chrono::milliseconds patience)
     {
         internal::lifetime *const life = life_.get(); /* a handler may destroy this object meanwhile */
