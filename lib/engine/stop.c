@@ -226,6 +226,7 @@ void lii_stop_prepare_for_exit(li_engine *engine)
         engine->queue_ops.interrupt(engine->queue);
     if (engine->queue_ops.flush)
         lii_call_flush(engine);
+    lii_loss_flush(engine);
 }
 
 /* Opens the lock for a moment. */
@@ -338,6 +339,7 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_
     lii_unsettled_flush(engine, deadline);
     end_queue_threads(engine);
     tell_registries(engine);
+    lii_loss_flush(engine);
     lii_journal(engine, LI_STEP_ENGINE, NULL, "", 0, "stop");
     return LI_OK;
 }

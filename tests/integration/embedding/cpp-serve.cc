@@ -60,7 +60,7 @@ static int shut_down()
     jobs.function("mail", [&](string_view) { n_done++; });
     jobs.send("mail");
     std::cout << jobs.shutdown() << " after " << n_done << "\n";
-    jobs.send("mail", "{}", lambdainvoke::send_options().delay(10min));
+    jobs.send("mail", "{}", lambdainvoke::send_options().after(10min));
     std::cout << jobs.shutdown() << " after " << n_done << "\n";
     return 0;
 }
