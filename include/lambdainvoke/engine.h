@@ -33,7 +33,7 @@ typedef struct li_engine_options {
     size_t size;
     const li_allocator *allocator;  /* borrowed for the engine's life; NULL: malloc */
     li_clock *clock;                /* borrowed for the engine's life; NULL: a real clock of its own */
-    const li_logger *logger;        /* borrowed for the engine's life; NULL: silent */
+    const li_logger *logger;        /* borrowed for the engine's life; NULL: only lost work is printed (log.h) */
     const li_codec *codec;          /* borrowed for the engine's life; NULL: none */
     li_queue queue;                 /* taken, also on failure; ops NULL: a queue in memory */
     li_retry_policy retry;          /* taken, also on failure; ops NULL: AWS's policy */
@@ -59,7 +59,7 @@ LI_API li_status li_engine_new(li_engine **engine, const li_engine_options *opti
 
 /* End the engine and all it owns: functions, triggers, mappings, local queues, backends. NULL is fine. Events still in
  * a queue in memory are dropped with reason engine-freed, one journal line each; in a durable queue they stay.
- * The number of dropped events is logged as a warning, or at LI_LOG_INFO on a virtual clock.
+ * The numbers of lost events, local messages and records are reported as warnings (log.h), or at LI_LOG_INFO on a virtual clock.
  * Errors: LI_E_BUSY work in flight (a handler runs, an event is leased) or threads run: call li_engine_shutdown first.
  * Threads: one, when no other call is under way. Spec: REL-43, REL-65. Since 0.1. */
 LI_API li_status li_engine_free(li_engine *engine);
@@ -109,8 +109,9 @@ LI_API li_status li_engine_serve(li_engine *engine, uint32_t n_workers, uint64_t
  * Without workers, call it on your loop's thread, where it runs the handlers. It cannot interrupt those, or a call of the storage.
  *   deadline_ms  real milliseconds; 0: 8 seconds
  *   n_left       receives the number of events, messages and records that are only in memory, and are lost with the engine; may be NULL
- * Errors: LI_E_TIMEOUT handlers still run or are pending; err and the log name their functions. Call this again, or exit with _Exit, because
- *         the engine cannot be freed. Their stored jobs then run again, and use no attempt. LI_E_MISUSE inside a handler or callback.
+ * Errors: LI_E_TIMEOUT handlers still run or are pending; err and the log name their functions. The engine cannot be freed, so exit with _Exit.
+ *         Their stored jobs then run again and use no attempt, and the work in memory has been reported as lost. To wait longer instead,
+ *         call this again. LI_E_MISUSE inside a handler or callback.
  * Threads: one at a time. Since 0.9. */
 LI_API li_status li_engine_shutdown(li_engine *engine, uint64_t deadline_ms, uint64_t *n_left, li_error *err);
 

@@ -464,9 +464,9 @@ class engine
         return status == LI_OK && n_left == 0;
     }
 
-    /* The first step of shutdown(), and no way to wait for stored jobs (li_engine_drain). It runs the due events and messages that are only in memory, and
-     * starts no more stored jobs. Returns false if work is still running or due after this real time. Delayed events
-     * and later retries do not count. Without workers, the handlers run on this thread. */
+    /* The first step of shutdown() (li_engine_drain). It runs the due events and messages that are only in memory. It
+     * starts no more stored jobs, so it is no way to wait for them. Returns false if work is still running or due after
+     * this real time. Delayed events and later retries do not count. Without workers, the handlers run on this thread. */
     bool drain(std::chrono::milliseconds patience)
     {
         const internal::lifetime::use in_use(life_.get());
