@@ -47,8 +47,8 @@ static void set_up(void)
     ck_assert_int_eq(li_function_add(engine, "charge", charge, &service, NULL), LI_OK);
     ck_assert_int_eq(li_function_set_option(engine, "charge", LI_OPTION_TIMEOUT_MS, 10000, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_local_queue_add(engine, "failed-orders", NULL, 0, NULL), LI_OK);
+    ck_assert_int_eq(li_function_set_option(engine, "charge", LI_OPTION_ON_FAILURE, 0, "failed-orders", NULL), LI_OK);
     ck_assert_int_eq(li_resource_find(engine, LI_RESOURCE_QUEUE, "failed-orders", &queue, NULL), LI_OK);
-    ck_assert_int_eq(li_function_set_option(engine, "charge", LI_OPTION_ON_FAILURE, 0, queue.arn, NULL), LI_OK);
     failed_orders = queue.queue;
 }
 

@@ -1,5 +1,6 @@
 #include <lambdainvoke/lambdainvoke.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <poll.h>
 
 static int32_t echo(li_invocation *invocation, void *environment, void *user)
@@ -23,16 +24,15 @@ int main(void)
     fd.fd = li_engine_fd(engine);            /* one descriptor beside those of your own loop */
     fd.events = POLLIN;
     poll(&fd, 1, 1000);
-    li_engine_run_until_idle(engine, NULL);
+    li_engine_step(engine, NULL);
     li_event_count(engine, &counts);
     printf("driven: %llu done\n", (unsigned long long)counts.succeeded);
 
     li_engine_start(engine, 2, NULL);        /* or with threads */
     li_invoke_event(engine, "echo", LI_Z, "{}", LI_Z, NULL, NULL, NULL);
-    do
-        li_event_count(engine, &counts);
-    while (counts.succeeded < 2);
+    if (li_engine_shutdown(engine, 8000, NULL, NULL) != LI_OK)  /* it runs the event first */
+        _Exit(1);
+    li_event_count(engine, &counts);
     printf("threaded: %llu done\n", (unsigned long long)counts.succeeded);
-    li_engine_stop(engine, 5000, NULL, NULL);
     return li_engine_free(engine) == LI_OK ? 0 : 1;
 }
