@@ -138,7 +138,8 @@ class Terminal:
         elif not is_right():
             fail()
         if command.endswith("&"):
-            self.expect_log(command, lines, start)
+            for group in [[line] for line in lines] if "unordered" in options else [lines]:
+                self.expect_log(command, group, start)
 
 
 def commands(lines):
