@@ -6,7 +6,6 @@
 #include <lambdainvoke/lambdainvoke.hpp>
 
 #include <charconv>
-#include <csignal>
 #include <iostream>
 #include <mutex>
 
@@ -82,24 +81,14 @@ static void set_option(settings &given, const std::string &option, const std::st
         throw std::invalid_argument("unknown option " + option + "; run without arguments for the usage");
 }
 
-/* The engine's destructor finishes the running records, commits, and leaves the group. */
-static void consume(const std::string &address, const std::string &name, settings given)
+/* Returns the exit status. The engine's destructor commits, and leaves the group. */
+static int consume(const std::string &address, const std::string &name, settings given)
 {
-    const timespec health_period = { 10, 0 };
-    sigset_t stop;
-
-    sigemptyset(&stop);
-    sigaddset(&stop, SIGTERM);
-    sigaddset(&stop, SIGINT);
-    pthread_sigmask(SIG_BLOCK, &stop, nullptr);
-
     lambdainvoke::engine engine(given.workers);
     const auto handler = [&given](const lambdainvoke::record &record) { handle(record, given); };
     engine.consume(part_of(address), address == "sqs://" ? "" : address, name, handler,
                    given.options.parallel(given.workers));
-    while (sigtimedwait(&stop, nullptr, &health_period) < 0)
-        if (const auto outage = engine.outage())
-            std::cerr << "unhealthy: " << outage->what() << '\n';
+    return engine.serve();
 }
 
 int main(int argc, char **argv)
@@ -112,10 +101,9 @@ int main(int argc, char **argv)
         settings given;
         for (int i = 3; i < argc; i += 2)
             set_option(given, argv[i], argv[i + 1]);
-        consume(argv[1], argv[2], given);
+        return consume(argv[1], argv[2], given);
     } catch (const std::exception &failure) {
         std::cerr << "consumer: " << failure.what() << '\n';
         return 1;
     }
-    return 0;
 }

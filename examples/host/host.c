@@ -18,12 +18,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include <lambdainvoke/api.h>
 #include <lambdainvoke/lambdainvoke.h>
 
-enum { MAX_CONNECTIONS = 64, MAX_HEADERS = 100, IDLE_SECONDS = 30, WORKERS = 4, STOP_MS = 10000 };
+enum { MAX_CONNECTIONS = 64, MAX_HEADERS = 100, IDLE_SECONDS = 30, WORKERS = 4, STOP_MS = 8000 };
 
 typedef struct request {
     li_api_request parsed; /* the request as the library wants it */
@@ -238,12 +237,10 @@ int main(int argc, char **argv)
     sigwait(&signals, &received);
 
     /* The order matters. Requests in flight need the engine, so the HTTP server stops first: it closes the connections
-     * and waits for their handlers. Events that were accepted are in memory only, so the engine runs those that are due
-     * before it stops. */
+     * and waits for their handlers. li_engine_serve has no place for that step. Events that were accepted are in memory
+     * only, so the engine runs those that are due before it stops. */
     MHD_stop_daemon(server);
-    for (int waited = 0; li_engine_drain(engine) == LI_E_BUSY && waited < STOP_MS; waited += 10)
-        nanosleep(&(struct timespec){ .tv_nsec = 10000000 }, NULL);
-    require(li_engine_stop(engine, STOP_MS, NULL, NULL), "stop the engine");
+    require(li_engine_shutdown(engine, STOP_MS, NULL, NULL), "shut down the engine");
     require(li_api_free(api), "free the API");
     require(li_engine_free(engine), "free the engine");
     return 0;
