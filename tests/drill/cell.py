@@ -28,12 +28,12 @@ KEYS = 3
 
 
 class Worker(subprocess.Popen):
-    """A process of worker.c, whose output goes to the ledger."""
+    """A process of worker.c or of a service, whose output goes to the ledger."""
 
-    def __init__(self, name: str, settings: dict[str, str], ledger: Timeline) -> None:
+    def __init__(self, name: str, settings: dict[str, str], ledger: Timeline, program: str, stderr: int = subprocess.STDOUT) -> None:
         sanitizers = {key: value for key, value in os.environ.items() if key.endswith("SAN_OPTIONS")}
-        super().__init__([f"{os.environ['BUILD']}/tests/drill/worker"], env={"HOME": os.getcwd(), **sanitizers, **settings},
-                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace",
+        super().__init__([program], env={"HOME": os.getcwd(), **sanitizers, **settings},
+                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=stderr, errors="replace",
                          start_new_session=True)      # an orphaned process group gets SIGHUP if a member is stopped
         self.name = name
         self.may_exit = Path("crash").exists()
@@ -79,7 +79,7 @@ class Cell:
         self.worker = self.start_worker()
 
     def start_worker(self, **settings: str) -> Worker:
-        worker = Worker(f"p{len(self._workers) + 1}", {**self.settings, **settings}, self.ledger)
+        worker = self.subject.start_worker(f"p{len(self._workers) + 1}", {**self.settings, **settings}, self.ledger)
         self._workers.append(worker)
         self.stack.callback(worker.kill)
         self.require(f"{worker.name} to start", lambda: self.ledger.texts("ready", who=worker.name))
@@ -106,7 +106,7 @@ class Cell:
                 self.ledger.write("dead", item)
             for worker in self._workers:
                 is_alive = worker.poll() is None
-                assert is_alive or worker.may_exit, f"{worker.name} exited with status {worker.returncode}: {self.ledger.texts('stderr')[-5:]}"
+                assert is_alive or worker.may_exit, f"{worker.name} exited with status {worker.returncode}: {self.ledger.texts('stderr', 'warning')[-5:]}"
         return True
 
     def wait(self, seconds: float = INCIDENT_S) -> None:
@@ -136,7 +136,7 @@ class Cell:
 
     @contextlib.contextmanager
     def flag(self, name: str) -> Iterator[None]:
-        """Create one of the files that worker.c looks for."""
+        """Create one of the files that work.c looks for."""
         Path(name).touch()
         yield
         Path(name).unlink()
@@ -175,5 +175,5 @@ class Cell:
         self.ledger.write("done")
         cause = self.subject.causes.get(self._incident.name, expected.cause)
         expected = dataclasses.replace(expected, cause=cause, culprit=self.subject.culprit, backoff_s=backoff_s,
-                                       has_schedule="jobs" in self.subject.traits)
+                                       has_schedule="jobs" in self.subject.traits and not self.subject.listing)
         return judge.violations(self.ledger.read(), expected)

@@ -4,6 +4,7 @@ A script starts when work flows steadily. It marks the incident with `cell.incid
 from __future__ import annotations
 
 import itertools
+import re
 import signal
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -33,7 +34,11 @@ LACKS = {
     "consumer":    "only a consumer runs single records on all workers",
     "kafka":       "only Kafka has instance IDs, and metadata in its commits",
     "rabbitmq":    "only RabbitMQ has this type of queue",
+    "service":     "worker.c does not call serve",
 }
+
+GRACE_S = 8             # the default of serve
+DOCKER_KILLS_S = 10
 
 SILENCE = "time.?out|timed out|respon|answer|silen|heartbeat|reach|no success"
 NO_CONNECTION = "refused|connect|reach"
@@ -51,15 +56,17 @@ class Incident:
     expected: Expected
     stream: tuple[str, ...]      # replaces the subject's
     settings: dict[str, str]     # for worker.c and the subject
+    has_services: bool           # it also runs on the subjects of services.py
 
 
 INCIDENTS: dict[str, Incident] = {}
 
 
-def row(name: str, needs: str = "", stream: tuple[str, ...] = (), settings: dict[str, str] | None = None, **expected) -> Callable[[Script], Script]:
+def row(name: str, needs: str = "", stream: tuple[str, ...] = (), settings: dict[str, str] | None = None, services: bool = False,
+        **expected) -> Callable[[Script], Script]:
     """The other keyword arguments are those of judge.Expected."""
     def add(script: Script) -> Script:
-        INCIDENTS[name] = Incident(name, script, needs.split(), Expected(**expected), stream, settings or {})
+        INCIDENTS[name] = Incident(name, script, needs.split(), Expected(**expected), stream, settings or {}, services)
         return script
     return add
 
@@ -79,7 +86,7 @@ def restart(cell: Cell) -> None:
 
 # ---- the other side fails
 
-@row("refused", "network", cause=NO_CONNECTION, may_repeat=True)
+@row("refused", "network", services=True, cause=NO_CONNECTION, may_repeat=True)
 def refuse_connections(cell: Cell, meanwhile: Script = Cell.wait) -> None:
     with cell.incident():
         cell.subject.proxy.refuse()
@@ -133,12 +140,12 @@ def respond_slowly(cell: Cell) -> None:
         cell.check(2, cell.ledger.texts(*signs) != before, f"nothing finished for {ALARM_S} s, and the health check passed")
 
 
-@row("full", "writes", settings={"HAS_SMALL_DISK": "1", "MOCKS_KAFKA": "1"}, cause=NO_SPACE, may_repeat=True)
+@row("full", "writes", settings={"HAS_SMALL_DISK": "1", "MOCKS_KAFKA": "1"}, services=True, cause=NO_SPACE, may_repeat=True)
 def fill_up(cell: Cell) -> None:
     switch(cell, lambda is_on: cell.subject.set_full(cell, is_on))
 
 
-@row("read-only", "writes read-only", settings={"HAS_OWN_USER": "1", "MOCKS_KAFKA": "1"}, cause=NO_WRITE, may_repeat=True)
+@row("read-only", "writes read-only", settings={"HAS_OWN_USER": "1", "MOCKS_KAFKA": "1"}, services=True, cause=NO_WRITE, may_repeat=True)
 @row("read-only-steps", "jobs", stream=("step", "short"), cause=NO_WRITE, may_repeat=True)
 def refuse_writes(cell: Cell) -> None:
     def is_reported() -> bool:
@@ -147,7 +154,7 @@ def refuse_writes(cell: Cell) -> None:
     with cell.incident():
         cell.subject.set_read_only(cell, True)
         cell.wait(LATENCY_S)
-        if "jobs" in cell.subject.traits:
+        if "jobs" in cell.subject.traits and not cell.subject.listing:      # serve does not say which check fails
             cell.check(2, is_reported(), f"li_engine_check still passed after {LATENCY_S} s of failed writes")
         cell.wait(INCIDENT_S - LATENCY_S)
     cell.subject.set_read_only(cell, False)
@@ -214,11 +221,11 @@ def revoke_rights(cell: Cell) -> None:
 
 # ---- our process fails
 
-@row("killed", "work", may_repeat=True)
+@row("killed", "work", services=True, may_repeat=True)
 def kill(cell: Cell) -> None:
     """All interrupted work must run again at the same time."""
     is_parallel = cell.subject.traits & {"jobs", "consumer"} and "batches" not in cell.subject.traits
-    with cell.holding(8 if is_parallel else 1) as items:
+    with cell.holding(cell.subject.most_held if is_parallel else 1) as items:
         def waiting() -> set[str]:
             return items - set(cell.ledger.texts("begin", who=cell.worker.name))
 
@@ -227,6 +234,46 @@ def kill(cell: Cell) -> None:
             restart(cell)
         cell.until(lambda: not waiting(), 30 if "jobs" in cell.subject.traits else RECOVERY_S)
         cell.check(3, not waiting(), f"{len(waiting())} of {len(items)} interrupted items wait beside idle workers")
+
+
+@row("terminated", "service", services=True, is_quiet=True)
+def terminate(cell: Cell) -> None:
+    """SIGTERM meets a backlog that is longer than the grace period. Each call of a handler has two seconds left. Nothing may repeat."""
+    service = cell.subject
+    with cell.no_stream(), cell.incident():
+        cell.require("earlier work to finish", cell.is_drained)
+        with cell.flag("hold"):
+            backlog = {cell.send(f"held_{2000 // service.batch}ms") for _ in range(min(400, 6 * service.workers * service.batch))}
+            cell.require("the backlog", lambda: backlog <= set(cell.ledger.texts("accepted")) and backlog & set(cell.ledger.texts("begin")))
+            cell.worker.terminate()
+            began = cell.ledger.now()
+            cell.wait(1)
+        status = cell.worker.wait_for_exit()
+        seconds = cell.ledger.now() - began
+        cell.check(3, status == 0 and seconds < GRACE_S, f"it exited with status {status}, {seconds:.1f} s after SIGTERM")
+        cut_off = set(cell.ledger.texts("begin")) - set(cell.ledger.texts("end"))
+        cell.check(1, not cut_off, f"the process did not wait for {len(cut_off)} running items")
+        cell.worker = cell.start_worker()
+
+
+@row("outlasting", "service", services=True, may_repeat=True)
+def outlast_grace(cell: Cell) -> None:
+    """A handler still runs at the end of the grace period. The process must exit by itself before Docker would kill it."""
+    with cell.holding(1) as (item,):
+        with cell.no_stream(), cell.incident():
+            n_lines = len(cell.ledger.texts("warning"))
+            cell.worker.terminate()
+            began = cell.ledger.now()
+            status = cell.worker.wait_for_exit()
+            seconds = cell.ledger.now() - began
+            cell.check(3, status == 1 and GRACE_S - 1 < seconds < DOCKER_KILLS_S, f"it exited with status {status}, {seconds:.1f} s after SIGTERM")
+            last_words = cell.ledger.texts("warning")[n_lines:]
+            cell.check(2, re.search(cell.subject.function, "\n".join(last_words)), f"the log does not name the handler: {last_words}")
+            cell.worker = cell.start_worker()
+        has_returned = cell.until(lambda: item in cell.ledger.texts("begin", who=cell.worker.name), RECOVERY_S)
+        cell.check(3, has_returned, f"{item} does not run again after the restart")
+    if "jobs" in cell.subject.traits:
+        cell.check(1, not cell.ledger.texts("attempt"), f"the shutdown has used up an attempt: {cell.ledger.texts('attempt')}")
 
 
 @row("killed-while-refused", "destination", may_repeat=True)

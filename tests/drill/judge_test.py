@@ -1,6 +1,8 @@
-"""Checks that judge.py accepts a good ledger and finds each kind of violation, and that the drill's lists name only its cells."""
+"""Checks that judge.py accepts a good ledger and finds each kind of violation, that the drill's lists name only its cells,
+and that it runs each service of the README and the guides."""
 from dataclasses import replace
 
+import listings
 import run
 from judge import Expected, violations
 from timeline import Entry
@@ -70,3 +72,6 @@ check(4, "false alarms", is_quiet=True)
 
 run.read_list("failing.txt")
 assert run.read_list("ci.txt")
+
+listings.check_pages()
+assert {service.listing for service in run.SERVICES.values()} == set(listings.LISTINGS), "each listing needs a subject in services.py"

@@ -2,7 +2,7 @@
 
 A name is a cell such as postgres/silent, a subject, an incident, a pattern such as 'to-*', or `ci` for the cells in ci.txt (default: all).
 `list` prints the table. The cells in failing.txt are known to fail, and do not fail the run. A cell that fails keeps its folder.
-Environment variables: BUILD, VENV, CELLS, the number of cells at once (default: 64), and KEEP=1, which keeps every cell's folder."""
+Environment variables: those of drill.mk, CELLS, the number of cells at once (default: 64), and KEEP=1, which keeps every cell's folder."""
 from __future__ import annotations
 
 import contextlib
@@ -23,10 +23,12 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(1, str(HERE.parent / "integration"))
 from cell import Cell
 from incidents import INCIDENTS, LACKS
+from listings import LISTINGS
+from services import SERVICES, UNAFFECTED
 from sources import SOURCES
 from subjects import DESTINATIONS, STORAGES, Postgres, start_server
 
-SUBJECTS = {**STORAGES, **DESTINATIONS, **SOURCES}
+SUBJECTS = {**STORAGES, **DESTINATIONS, **SOURCES, **SERVICES}
 TABLE = [f"{subject}/{incident}" for incident in INCIDENTS for subject in SUBJECTS]
 CELL_TIMEOUT_S = 900
 STAGGER_S = 0.5
@@ -35,6 +37,10 @@ start_lock = threading.Lock()
 
 def why_left_out(cell: str) -> str | None:
     subject, incident = cell.split("/")
+    if subject in SERVICES and not INCIDENTS[incident].has_services:
+        return "left out: the incident is not among those of the printed services"
+    if cell in UNAFFECTED:
+        return f"left out: {UNAFFECTED[cell]}"
     for trait in INCIDENTS[incident].needs:
         if trait not in SUBJECTS[subject].traits:
             return f"left out: {LACKS[trait]}"
@@ -66,6 +72,13 @@ def enter_namespaces() -> None:
     os.environ["LI_IN_DRILL"] = "1"
     os.execvp("unshare", ["unshare", "--map-user=65534", "--map-group=65534", "--keep-caps", "--net", "--mount",
                           "sh", "-c", 'ip link set lo up && exec "$@"', "sh", sys.executable, "-B", *sys.argv])
+
+
+def build_services(names: set[str], folder: Path) -> None:
+    """This comes before the first cell, because compilers would disturb its time limits."""
+    os.environ["SERVICES"] = str(folder)
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        list(pool.map(lambda name: LISTINGS[name].build(folder / name), names))
 
 
 def be_cell(name: str) -> None:
@@ -117,12 +130,14 @@ def main(names: list[str]) -> int:
     enter_namespaces()
     top = Path(tempfile.mkdtemp(prefix="li-drill-"))
     print(f"drill: {len(cells)} cells of about four minutes each, in {top}", flush=True)
+    subjects = [SUBJECTS[cell.split("/")[0]] for cell in cells]
+    build_services({subject.listing for subject in subjects} - {""}, top / "services")
     with contextlib.ExitStack() as stack:
-        if any(cell.startswith("postgres/") for cell in cells):
+        if any(isinstance(subject, Postgres) for subject in subjects):
             Postgres.create_template(stack)
         pool = ThreadPoolExecutor(int(os.environ.get("CELLS") or 64))
         try:
-            servers = {SUBJECTS[cell.split("/")[0]].server for cell in cells} - {""}
+            servers = {subject.server for subject in subjects} - {""}
             list(pool.map(lambda kind: start_server(kind, top / kind, stack), servers))
             verdicts = list(pool.map(lambda cell: run_cell(cell, top, known), cells))
         finally:

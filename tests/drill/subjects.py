@@ -1,4 +1,4 @@
-"""The storages and the remote destinations of the drill. sources.py has the other subjects."""
+"""The storages and the remote destinations of the drill. sources.py and services.py have the other subjects."""
 from __future__ import annotations
 
 import contextlib
@@ -15,11 +15,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from aws_mock import AwsMock, arn
-from cell import Cell
+from cell import Cell, Worker
 from database import Database, database
 from judge import LATENCY_S, RECOVERY_S
 from mock_aws_services import Stream
 from proxy import HOST, Proxy
+from timeline import Timeline
 
 # An ordered mapping runs one batch at a time. With more long items, it could not catch up within a minute.
 PLAIN_STREAM = ("long", *["short"] * 40)
@@ -44,13 +45,18 @@ class Subject:
     culprit = ""        # see judge.Expected
     causes: dict[str, str] = {}      # replaces the cause of an incident that the client sees as another error
     backoff_s = 0
-    stream = PLAIN_STREAM      # the kinds of items, which worker.c describes
+    stream = PLAIN_STREAM      # the kinds of items, which work.h describes
+    most_held = 8      # the items that an incident may hold at once, if they run in parallel
+    listing = ""       # the service in listings.py that runs instead of worker.c
     settings: dict[str, str] = {}
     proxy: Proxy
 
     def open(self, cell: Cell) -> dict[str, str]:
         """Create the cell's resources, and return the environment variables with which worker.c finds them."""
         raise NotImplementedError
+
+    def start_worker(self, name: str, settings: dict[str, str], ledger: Timeline) -> Worker:
+        return Worker(name, settings, ledger, f"{os.environ['BUILD']}/tests/drill/worker")
 
     def wait_for_worker(self, cell: Cell) -> None:
         """Return when the worker will get an item that is sent."""
@@ -125,7 +131,7 @@ class Sqlite(JobQueue):
     def slowed(self, cell: Cell) -> Iterator[None]:
         with cell.flag("slow-disk"):
             yield
-        assert cell.ledger.texts("delayed"), "no sync was delayed; does SQLite still call the functions of worker.c?"
+        assert cell.ledger.texts("delayed"), "no sync was delayed; does SQLite still call the functions of work.c?"
 
 
 class Postgres(JobQueue):

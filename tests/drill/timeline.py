@@ -6,6 +6,7 @@ A line is `SECONDS WHO EVENT TEXT`. WHO is a process such as `p1`, or `-` for th
     accepted, refused, duplicate    the result of that. A duplicate's unique key was taken
     forgotten                       the server may have lost it
     begin                           a handler has got it
+    attempt ITEM N                  a service's handler gets it, and this is not the first attempt
     end, failed, cancelled          the handler returns
     dead                            it has arrived as a dead letter
 

@@ -1,60 +1,25 @@
 /* worker.c - the program that the drill tests. cell.py starts it, and subjects.py sets its environment variables.
  *
  * It reads commands from its standard input, and exits at the end of that. It prints the lines that timeline.py
- * describes. They go through a pipe, so that they arrive while the process cannot write to files.
- *
- * A job or record contains a name such as item-long-17, whose kind says what the handler does:
- *
- *   long, second   it takes three seconds, or one
- *   held           it runs while the file "hold" exists, or until its job is cancelled
- *   bad            it fails
- *   flaky          its first attempt fails
- *   stuck          it fails while the file "stuck" exists
- *   snoozing       it snoozes while the file "snooze" exists
- *   crashing       it kills the process while the file "crash" exists
- *
- * Other kinds succeed at once. All kinds fail while the file "failing" exists. */
+ * describes. They go through a pipe, so that they arrive while the process cannot write to files. work.h
+ * describes the items that its handlers get. */
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
-#include <time.h>
 #include <unistd.h>
 
-#include <lambdainvoke/activemq.h>
-#include <lambdainvoke/amqp.h>
-#include <lambdainvoke/aws.h>
 #include <lambdainvoke/durable.h>
-#include <lambdainvoke/kafka.h>
-#include <lambdainvoke/lambdainvoke.h>
-#include <lambdainvoke/mongo.h>
-#include <lambdainvoke/postgres.h>
-#include <lambdainvoke/sqlite.h>
 
-enum {
-    NAME_SIZE = 64,
-    TEXT_SIZE = 1500,
-    POLL_US = 200000,
-    LONG_S = 3,
-    STEP_WAIT_S = 5,
-    SLOW_SYNC_S = 3,
-    SNOOZE_MS = 5000
-};
+#include "work.h"
+
+enum { STEP_WAIT_S = 5, SNOOZE_MS = 5000 };
 
 static li_engine *engine;
 static li_mapping *mapping;
 static pthread_mutex_t sampling = PTHREAD_MUTEX_INITIALIZER; /* held during a health check */
 static li_error main_error = LI_ERROR_INIT;
-
-static void note(const char *event, const char *text)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    printf("%lld.%06ld %s %s\n", (long long)now.tv_sec, now.tv_nsec / 1000, event, text);
-}
 
 static void must(li_status status)
 {
@@ -62,13 +27,6 @@ static void must(li_status status)
         return;
     fprintf(stderr, "worker: %s: %s\n", li_status_name(status), main_error.text);
     _exit(1);
-}
-
-static const char *setting(const char *name)
-{
-    const char *text = getenv(name);
-
-    return text && text[0] ? text : NULL;
 }
 
 static uint32_t number(const char *name)
@@ -88,68 +46,6 @@ static void start_thread(void *(*run)(void *), void *argument)
 }
 
 /* ---- handlers */
-
-static int exists(const char *path)
-{
-    return access(path, F_OK) == 0;
-}
-
-static void find_item(li_slice data, char item[NAME_SIZE])
-{
-    const char *start = memmem(data.ptr, data.len, "item-", strlen("item-"));
-
-    if (!start)
-        abort();
-    snprintf(item, NAME_SIZE, "%.*s", (int)(data.ptr + data.len - start), start);
-    item[strcspn(item, "\"\\")] = '\0';
-}
-
-static int must_fail(const char *item, uint32_t attempt)
-{
-    if (strstr(item, "bad") || exists("failing"))
-        return 1;
-    if (strstr(item, "stuck"))
-        return exists("stuck");
-    return strstr(item, "flaky") && attempt == 1;
-}
-
-static int must_crash(const char *item)
-{
-    return strstr(item, "crashing") && exists("crash");
-}
-
-static void begin_item(const char *item)
-{
-    note("begin", item);
-    if (must_crash(item))
-        raise(SIGKILL);
-}
-
-/* job is NULL for a record, whose handler ignores its timeout. */
-static int32_t work(const li_invocation *job, li_slice data, uint32_t attempt)
-{
-    char item[NAME_SIZE];
-
-    find_item(data, item);
-    begin_item(item);
-    if (must_fail(item, attempt)) {
-        note("failed", item);
-        return LI_FAILED;
-    }
-    if (strstr(item, "long"))
-        sleep(LONG_S);
-    if (strstr(item, "second"))
-        sleep(1);
-    while (strstr(item, "held") && exists("hold")) {
-        if (job && li_invocation_is_cancelled(job)) {
-            note("cancelled", item);
-            return LI_FAILED;
-        }
-        usleep(POLL_US);
-    }
-    note("end", item);
-    return LI_DONE;
-}
 
 static int32_t handle_job(li_invocation *job, void *environment, void *user)
 {
@@ -234,30 +130,6 @@ static li_status take_dead_letter(void *user, const li_record *record)
     return LI_OK;
 }
 
-/* ---- the disk. These functions replace libc's, also for SQLite. */
-
-static void wait_for_disk(void)
-{
-    if (exists("slow-disk")) {
-        note("delayed", "-");
-        sleep(SLOW_SYNC_S);
-    }
-    while (exists("silent-disk"))
-        usleep(POLL_US);
-}
-
-__attribute__((visibility("default"))) int fsync(int fd)
-{
-    wait_for_disk();
-    return (int)syscall(SYS_fsync, fd);
-}
-
-__attribute__((visibility("default"))) int fdatasync(int fildes)
-{
-    wait_for_disk();
-    return (int)syscall(SYS_fdatasync, fildes);
-}
-
 /* ---- the log and the health checks */
 
 static void log_line(void *self, int32_t level, const char *text, size_t len)
@@ -295,24 +167,6 @@ static void *sample_health(void *unused)
 }
 
 /* ---- setup */
-
-static const li_part *find_part(const char *uri)
-{
-    const struct {
-        const char *scheme;
-        const li_part *part;
-    } parts[] = {
-        { "sqlite:", li_part_sqlite() }, { "postgresql:", li_part_postgres() }, { "http:", li_part_aws() },
-        { "kafka:", li_part_kafka() },   { "amqp:", li_part_amqp() },           { "activemq:", li_part_activemq() },
-        { "mongodb:", li_part_mongo() },
-    };
-
-    for (size_t i = 0; uri && i < sizeof parts / sizeof parts[0]; i++) {
-        if (strncmp(uri, parts[i].scheme, strlen(parts[i].scheme)) == 0)
-            return parts[i].part;
-    }
-    return NULL;
-}
 
 static void open_engine(void)
 {
@@ -512,7 +366,6 @@ int main(void)
     const char *endpoints = setting("ENDPOINTS");
     char line[TEXT_SIZE];
 
-    setvbuf(stdout, NULL, _IOLBF, 0);
     signal(SIGXFSZ, SIG_IGN);
     open_engine();
     if (endpoints)
