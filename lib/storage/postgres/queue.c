@@ -357,18 +357,19 @@ static void queue_start(void *self, uint64_t token, uint32_t starts)
     lii_pg_clear(results, 2);
 }
 
-/* The process may exit next, so this waits for the database, but only briefly. */
+/* The process may exit next, so this waits for the database, but only briefly. A handler that fails later counts its
+ * start again, because queue_delay writes the whole count. */
 static void queue_interrupt(void *self)
 {
-    enum { PATIENCE_MS = 1000 };
+    enum { PATIENCE_MS = 1000, N_ARRAYS = 3 };
     lii_pg *q = self;
     lii_pg_call calls[2];
     PGresult *results[2];
-    lii_buf arrays[2];
+    lii_buf arrays[N_ARRAYS];
 
-    lii_buf_init(&arrays[0], &q->allocator);
-    lii_buf_init(&arrays[1], &q->allocator);
-    lii_pg_arrays_begin(arrays, "nn");
+    for (int i = 0; i < N_ARRAYS; i++)
+        lii_buf_init(&arrays[i], &q->allocator);
+    lii_pg_arrays_begin(arrays, "nnn");
     pthread_mutex_lock(&q->lock);
     for (uint32_t i = 1; i < q->locked.n_slots; i++) {
         lii_pg_event *e = q->locked.slots[i].event;
@@ -378,19 +379,21 @@ static void queue_interrupt(void *self)
         e->is_marked = 0;
         lii_pg_array_add_number(&arrays[0], e->key);
         lii_pg_array_add_number(&arrays[1], e->lease);
+        lii_pg_array_add_number(&arrays[2], e->header.starts);
     }
     pthread_mutex_unlock(&q->lock);
     lii_pg_call_init(&calls[0], LII_PG_QUICKLY);
     lii_pg_call_init(&calls[1], LII_PG_INTERRUPT);
-    lii_pg_add_array(&calls[1], &arrays[0]);
-    lii_pg_add_array(&calls[1], &arrays[1]);
+    for (int i = 0; i < N_ARRAYS; i++)
+        lii_pg_add_array(&calls[1], &arrays[i]);
     pthread_mutex_lock(&q->starts.lock);
     q->starts.answer_ms = PATIENCE_MS;
     lii_pg_ask(q, &q->starts, calls, 2, results, NULL);
     q->starts.answer_ms = LII_PG_ANSWER_MS;
     pthread_mutex_unlock(&q->starts.lock);
     lii_pg_clear(results, 2);
-    lii_pg_end_free(arrays);
+    for (int i = 0; i < N_ARRAYS; i++)
+        lii_buf_fini(&arrays[i]);
 }
 
 /* ---- counts */

@@ -228,8 +228,14 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_SUPERSEDED] = LOST_LEASES " UNION ALL " HELD_LEASES
                                       "JOIN @.failure f USING (id) WHERE h.slot > 0 AND f.reason = 12",
     [LII_PG_OLD_SUPERSEDED] = LOST_LEASES, /* for tables without successors */
+    /* $3 has the starts before this lease. Subtracting 1 would be wrong at 255, where the count stops. An event with an
+     * outcome has finished its attempt. A durable execution has no attempts to save, and its start tells the next host to
+     * stay on the version of its first invocation (DUR-4). */
     [LII_PG_INTERRUPT] =
-        "UPDATE @.event SET is_entered = false WHERE key = ANY($1::bigint[]) AND lease = ANY($2::bigint[])",
+        "UPDATE @.event e SET is_entered = false, starts = CASE WHEN e.outcome = 0 AND NOT EXISTS (SELECT FROM @.setting "
+        "WHERE tab = 'durable' AND key = uuid_send(e.id) OFFSET 0) THEN h.starts ELSE e.starts END "
+        "FROM unnest($1::bigint[], $2::bigint[], $3::bigint[]) AS h (key, lease, starts) "
+        "WHERE e.key = ANY($1::bigint[]) AND e.key = h.key AND e.lease = h.lease",
     [LII_PG_START] =
         "UPDATE @.event SET starts = $3::bigint, is_entered = true WHERE key = $1::bigint AND lease = $2::bigint",
     [LII_PG_GET] =

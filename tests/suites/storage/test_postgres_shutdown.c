@@ -1,0 +1,219 @@
+/* test_postgres_shutdown.c - what li_engine_shutdown leaves in PostgreSQL when handlers outlast its deadline (REL-65).
+ * Where SQLite must give the same result, a loop runs the test on both. */
+#include <lambdainvoke/durable.h>
+#include <lambdainvoke/jobs.h>
+#include <lambdainvoke/postgres.h>
+#include <poll.h>
+#include <stdatomic.h>
+
+#include "support/fixture.h"
+#include "support/place.h"
+#include "support/postgres.h"
+#include "support/wait.h"
+
+#define MUST(call) ck_assert_msg((call) == LI_OK, "%s: %s", #call, err.text)
+
+enum { POSTGRES, SQLITE, N_STORAGES };
+enum { DEADLINE_MS = 200 };
+
+static pg_server server;
+static li_engine *jobs;
+static li_error err;
+static li_invocation *_Atomic pending;
+static atomic_int n_starts, attempt;
+
+static int32_t never_respond(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    (void)user;
+    pending = invocation;
+    attempt = (int)li_invocation_get_attempt(invocation);
+    n_starts++;
+    return LI_PENDING;
+}
+
+static int32_t never_return(li_invocation *invocation, void *environment, void *user)
+{
+    never_respond(invocation, environment, user);
+    while (n_starts > 0)
+        poll(NULL, 0, 100);
+    return LI_DONE;
+}
+
+static void open_jobs(int storage)
+{
+    static const li_logger silent = { NULL, NULL };
+
+    if (storage == SQLITE)
+        MUST(li_jobs_open(&jobs, li_part_sqlite(), file_of(0, ""), &silent, NULL, &err));
+    else
+        MUST(li_jobs_open(&jobs, li_part_postgres(), pg_uri(&server, "&ttl=1000"), &silent, NULL, &err));
+}
+
+static void send_job(void)
+{
+    MUST(li_invoke_event(jobs, "long", LI_Z, "{}", 2, NULL, NULL, &err));
+}
+
+static void await_start(void)
+{
+    MUST(li_engine_start(jobs, 2, &err));
+    WAIT_UNTIL(n_starts > 0);
+}
+
+/* A child process calls prepare, shuts down while a handler runs, and exits without freeing its engine. */
+static void outlast_in_child(int storage, void (*prepare)(void))
+{
+    pid_t child = fork();
+    int ending;
+
+    if (child == 0) {
+        open_jobs(storage);
+        prepare();
+        await_start();
+        _exit(li_engine_shutdown(jobs, DEADLINE_MS, NULL, NULL) == LI_E_TIMEOUT ? 0 : 1);
+    }
+    ck_assert_int_eq(waitpid(child, &ending, 0), child);
+    ck_assert_int_eq(ending, 0);
+}
+
+static void add_job_of_one_attempt(void)
+{
+    MUST(li_function_add(jobs, "long", never_return, NULL, &err));
+    MUST(li_function_set_option(jobs, "long", LI_OPTION_RETRIES, 0, NULL, &err));
+    send_job();
+}
+
+START_TEST(test_rel_65_a_job_that_outlasts_the_deadline_runs_again_as_its_first_attempt)
+{
+    outlast_in_child(_i, add_job_of_one_attempt);
+    open_jobs(_i);
+    MUST(li_function_add(jobs, "long", never_respond, NULL, &err));
+    await_start();
+    ck_assert_int_eq(attempt, 1);
+    MUST(li_respond(pending, "1", 1));
+    MUST(li_engine_shutdown(jobs, 0, NULL, &err));
+    MUST(li_engine_free(jobs));
+}
+END_TEST
+
+static void add_message(void)
+{
+    MUST(li_local_queue_add(jobs, "orders", NULL, 0, &err));
+    MUST(li_function_add(jobs, "long", never_return, NULL, &err));
+    MUST(li_function_on_queue(jobs, "long", "orders", NULL, &err));
+    MUST(li_message_send(jobs, "orders", "one book", &err));
+}
+
+START_TEST(test_rel_65_a_message_that_outlasts_the_deadline_has_no_receive_counted)
+{
+    li_local_message message = { .size = sizeof message };
+    li_local_queue *queue;
+
+    outlast_in_child(_i, add_message);
+    open_jobs(_i);
+    MUST(li_local_queue_find(jobs, "orders", LI_Z, &queue));
+    MUST(li_local_queue_peek(queue, 0, &message));
+    ck_assert_uint_eq(message.receive_count, 0);
+    MUST(li_engine_free(jobs));
+}
+END_TEST
+
+static const char *stored_counts(void)
+{
+    return pg_ask(&server, "SELECT coalesce(max(concat_ws(' ', starts, failures, lost, is_entered)), 'ended') "
+                           "FROM lambdainvoke.event");
+}
+
+static const struct {
+    const char *starts; /* before the job runs */
+    int fails;
+    const char *at_timeout, *at_end;
+} late_ends[] = {
+    { "0", 0, "0 0 0 f", "ended" },
+    { "0", 1, "0 0 0 f", "1 1 0 f" },
+    { "255", 1, "255 0 0 f", "255 1 0 f" }, /* the count has stopped */
+};
+
+START_TEST(test_rel_65_a_handler_that_ends_after_the_timeout_has_its_result_counted)
+{
+    char sql[80];
+
+    open_jobs(POSTGRES);
+    MUST(li_function_add(jobs, "long", never_respond, NULL, &err));
+    send_job();
+    snprintf(sql, sizeof sql, "UPDATE lambdainvoke.event SET starts = %s", late_ends[_i].starts);
+    pg_ask(&server, sql);
+    await_start();
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(li_engine_shutdown(jobs, DEADLINE_MS, NULL, NULL), LI_E_TIMEOUT);
+        ck_assert_str_eq(stored_counts(), late_ends[_i].at_timeout);
+    }
+    MUST(late_ends[_i].fails ? li_invocation_fail(pending, "Late", "gave up") : li_respond(pending, "1", 1));
+    MUST(li_engine_shutdown(jobs, 0, NULL, &err));
+    MUST(li_engine_free(jobs));
+    ck_assert_str_eq(stored_counts(), late_ends[_i].at_end);
+}
+END_TEST
+
+static void add_execution(void)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    spec.name = li_z("long");
+    spec.handler = never_return;
+    spec.flags = LI_FUNCTION_DURABLE;
+    spec.timeout_ms = 600000;
+    MUST(li_durable_add(jobs, &err));
+    MUST(li_function_register(jobs, &spec, NULL, &err));
+    send_job();
+}
+
+/* A host that was running before the event was sent looks up the execution's version only if the event has a start. */
+START_TEST(test_dur_4_the_event_of_an_execution_that_outlasts_the_deadline_keeps_its_start)
+{
+    outlast_in_child(POSTGRES, add_execution);
+    ck_assert_str_eq(pg_ask(&server, "SELECT concat_ws(' ', starts, is_entered) FROM lambdainvoke.event"), "1 f");
+}
+END_TEST
+
+static void set_up(void)
+{
+    li_error_init(&err, sizeof err);
+    n_starts = 0;
+    pg_ask(&server, "SET client_min_messages = error; DROP SCHEMA IF EXISTS lambdainvoke CASCADE");
+    set_up_place();
+}
+
+static void start_server(void)
+{
+    ck_assert_int_eq(pg_start(&server), 0);
+}
+
+static void stop_server(void)
+{
+    pg_end(&server);
+}
+
+Suite *suite_postgres_shutdown(void);
+
+Suite *suite_postgres_shutdown(void)
+{
+    Suite *suite = suite_create("postgres_shutdown");
+    TCase *c = tcase_create("one server");
+
+    if (!pg_find(&server)) {
+        printf("skipped: postgres_shutdown: no PostgreSQL server is installed: make all-deps\n");
+        return suite;
+    }
+    tcase_add_unchecked_fixture(c, start_server, stop_server);
+    tcase_add_checked_fixture(c, set_up, tear_down_place);
+    tcase_set_timeout(c, 90);
+    tcase_add_loop_test(c, test_rel_65_a_job_that_outlasts_the_deadline_runs_again_as_its_first_attempt, 0, N_STORAGES);
+    tcase_add_loop_test(c, test_rel_65_a_message_that_outlasts_the_deadline_has_no_receive_counted, 0, N_STORAGES);
+    tcase_add_loop_test(c, test_rel_65_a_handler_that_ends_after_the_timeout_has_its_result_counted, 0,
+                        sizeof late_ends / sizeof late_ends[0]);
+    tcase_add_test(c, test_dur_4_the_event_of_an_execution_that_outlasts_the_deadline_keeps_its_start);
+    suite_add_tcase(suite, c);
+    return suite;
+}
