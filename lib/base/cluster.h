@@ -13,6 +13,10 @@
  * shared queue. */
 #define LII_CLUSTER_TABLE "cluster-interface"
 
+/* Reports that this server has deleted n messages of the queue `name`; n is not 0. Any thread may call it, without a lock,
+ * until the engine closes its queue. */
+typedef void (*lii_cluster_lost)(void *owner, const char *name, uint64_t n);
+
 /* The current settings of a queue. */
 typedef struct lii_cluster_queue {
     const char *name;
@@ -20,6 +24,9 @@ typedef struct lii_cluster_queue {
     uint64_t max_bytes;
     uint64_t retention_ms; /* 0: no limit */
     int is_fifo;
+    lii_cluster_lost expired;   /* at the end of the retention period */
+    lii_cluster_lost exhausted; /* beyond max_receive_count, in a FIFO queue without a dead-letter queue */
+    void *owner;
 } lii_cluster_queue;
 
 enum {

@@ -15,7 +15,11 @@ typedef lii_local_message message;
 
 static lii_cluster_queue cluster_queue(li_local_queue *q)
 {
-    lii_cluster_queue c = { .name = q->name, .is_fifo = q->is_fifo };
+    lii_cluster_queue c = { .name = q->name,
+                            .is_fifo = q->is_fifo,
+                            .expired = q->host.expired,
+                            .exhausted = q->host.exhausted,
+                            .owner = q->host.owner };
 
     if (q->host.max_bytes)
         c.max_bytes = (uint64_t)atomic_load_explicit(q->host.max_bytes, memory_order_relaxed);

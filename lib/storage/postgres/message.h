@@ -37,6 +37,8 @@ typedef struct lii_pg_local {
     uint64_t from_start_ms;       /* monotonic: when one last began at the start */
     void (*on_ready)(void *user); /* NULL: no consumer waits */
     void *user;
+    lii_cluster_lost expired; /* this and owner never change */
+    void *owner;
     int is_used; /* since the last count */
     char name[LII_PG_QUEUE_NAME];
 } lii_pg_local;
@@ -103,7 +105,8 @@ li_status lii_pg_message_receive(void *self, const lii_cluster_queue *queue, con
                                  lii_cluster_each each, void *user);
 li_status lii_pg_message_peek(void *self, const lii_cluster_queue *queue, size_t skip, size_t max,
                               lii_cluster_each each, void *user);
-li_status lii_pg_delete_older(lii_pg *q, const char *name, uint64_t before_ms);
+/* Deletes the messages that were sent before before_ms, and reports them as lost. */
+li_status lii_pg_delete_expired(lii_pg *q, const lii_pg_local *local, uint64_t before_ms);
 li_status lii_pg_delete_ids(lii_pg *q, const char *name, uint64_t before_ms);
 li_status lii_pg_message_purge(void *self, const lii_cluster_queue *queue, int with_deduplication_ids);
 li_status lii_pg_message_move(void *self, const lii_cluster_queue *from, const lii_cluster_queue *to, li_slice source,

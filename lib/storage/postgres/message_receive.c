@@ -11,12 +11,18 @@ enum {
     PASSES_MOST = 20     /* over a queue whose rows other transactions have locked */
 };
 
-/* The last of the n calls has the result. */
+/* The statements of a receive's transaction. The SQL functions do not return how many messages they delete, and are
+ * shared with older releases. So the expired messages are counted by the server's statistics before and after. The
+ * exhausted ones move to the queue EXHAUSTED, which the last statement empties, so no other transaction sees them. */
+enum { AT_BEFORE, AT_RECEIVE, AT_AFTER, AT_EXHAUSTED, CALLS_MOST };
+#define EXHAUSTED "(exhausted)" /* no queue can have this name */
+
+/* Each of the n calls has a result, which the caller clears. */
 static li_status ask_all(lii_pg *q, lii_pg_link *link, int options, const lii_pg_call *given, size_t n,
-                         PGresult **result)
+                         PGresult **given_results)
 {
-    PGresult *results[4];
-    lii_pg_call calls[4];
+    PGresult *results[2 + CALLS_MOST];
+    lii_pg_call calls[2 + CALLS_MOST];
     li_status status;
 
     lii_pg_call_init(&calls[0], options);
@@ -25,8 +31,8 @@ static li_status ask_all(lii_pg *q, lii_pg_link *link, int options, const lii_pg
     pthread_mutex_lock(&link->lock);
     status = lii_pg_ask(q, link, calls, 2 + n, results, NULL);
     pthread_mutex_unlock(&link->lock);
-    *result = results[1 + n];
-    lii_pg_clear(results, 1 + n);
+    memcpy(given_results, &results[2], n * sizeof(PGresult *));
+    lii_pg_clear(results, 2);
     return status;
 }
 
@@ -34,13 +40,13 @@ static li_status ask_all(lii_pg *q, lii_pg_link *link, int options, const lii_pg
  * repeated receive leaves the messages of the first in flight until their visibility timeout. A statement that timed
  * out is not repeated. */
 static li_status ask_twice(lii_pg *q, lii_pg_link *link, int options, const lii_pg_call *calls, size_t n,
-                           PGresult **result)
+                           PGresult **results)
 {
     uint64_t began_ms = lii_pg_clock_ms();
-    li_status status = ask_all(q, link, options, calls, n, result);
+    li_status status = ask_all(q, link, options, calls, n, results);
 
     if (status == LI_E_UNKNOWN && lii_pg_clock_ms() - began_ms < LII_PG_ANSWER_MS / 2)
-        status = ask_all(q, link, options, calls, n, result);
+        status = ask_all(q, link, options, calls, n, results);
     if (status == LI_E_UNKNOWN)
         return LI_E_IO;
     return status;
@@ -89,8 +95,13 @@ static li_status show_all(lii_pg *q, const lii_cluster_queue *queue, const PGres
     return status;
 }
 
-/* If the dead-letter queue is full, messages stay and are received again. A FIFO queue that has none deletes them, to
- * unblock their group. */
+/* A FIFO queue without a dead-letter queue deletes the messages that were received too often, to unblock their group. */
+static int deletes_exhausted(const lii_cluster_queue *queue, const lii_cluster_receive *how)
+{
+    return queue->is_fifo && how->max_receive_count > 0 && !how->dead_letter;
+}
+
+/* If the dead-letter queue is full, messages stay and are received again. */
 static void add_redrive(lii_pg *q, lii_pg_call *call, const lii_cluster_queue *queue, const lii_cluster_receive *how)
 {
     lii_pg_local *dead = how->dead_letter && how->max_receive_count > 0 ? lii_pg_local_use(q, how->dead_letter) : NULL;
@@ -99,10 +110,10 @@ static void add_redrive(lii_pg *q, lii_pg_call *call, const lii_cluster_queue *q
     if (how->dead_letter)
         is_on = dead && lii_pg_local_room(q, dead, how->dead_letter, 0, 0) > 0;
     else
-        is_on = queue->is_fifo && how->max_receive_count > 0;
+        is_on = deletes_exhausted(queue, how);
     lii_pg_add_number(call, is_on ? how->max_receive_count : UINT64_MAX);
-    lii_pg_add_name(call, dead ? how->dead_letter->name : "");
-    if (!dead)
+    lii_pg_add_name(call, dead ? how->dead_letter->name : EXHAUSTED);
+    if (!dead && !deletes_exhausted(queue, how))
         lii_pg_make_null(call, call->n - 1);
     lii_pg_add_bytes(call, how->arn.ptr, how->arn.len);
 }
@@ -147,8 +158,41 @@ static li_status read_received(lii_pg *q, const lii_cluster_queue *queue, PGresu
     return status;
 }
 
-/* A receive from a standard queue does not wait for the disk: if a failover loses it, the messages are only delivered
+static void report_lost(lii_cluster_lost lost, void *owner, const char *name, uint64_t n)
+{
+    if (lost && n > 0)
+        lost(owner, name, n);
+}
+
+/* Runs the receive, and reports the messages that it has deleted.
+ *
+ * A receive from a standard queue does not wait for the disk: if a failover loses it, the messages are only delivered
  * again. In a FIFO queue they would also overtake each other. */
+static li_status run_receive(lii_pg *q, const lii_cluster_queue *queue, const lii_cluster_receive *how,
+                             const lii_pg_call *receive, PGresult **result)
+{
+    size_t n = deletes_exhausted(queue, how) ? CALLS_MOST : AT_EXHAUSTED;
+    PGresult *results[CALLS_MOST];
+    lii_pg_call calls[CALLS_MOST];
+    li_status status;
+
+    lii_pg_call_init(&calls[AT_BEFORE], LII_PG_NET_DELETIONS);
+    calls[AT_RECEIVE] = *receive;
+    lii_pg_call_init(&calls[AT_AFTER], LII_PG_NET_DELETIONS);
+    lii_pg_call_init(&calls[AT_EXHAUSTED], LII_PG_DROP_EXHAUSTED);
+    lii_pg_add_name(&calls[AT_EXHAUSTED], EXHAUSTED);
+    status = ask_twice(q, &q->messages->work, queue->is_fifo ? LII_PG_OPTIONS : LII_PG_QUICKLY, calls, n, results);
+    if (status == LI_OK)
+        report_lost(queue->expired, queue->owner, queue->name,
+                    lii_pg_number(results[AT_AFTER], 0, 0) - lii_pg_number(results[AT_BEFORE], 0, 0));
+    if (status == LI_OK && n > AT_EXHAUSTED)
+        report_lost(queue->exhausted, queue->owner, queue->name, lii_pg_number(results[AT_EXHAUSTED], 0, 0));
+    *result = results[AT_RECEIVE];
+    results[AT_RECEIVE] = NULL;
+    lii_pg_clear(results, n);
+    return status;
+}
+
 li_status lii_pg_message_receive(void *self, const lii_cluster_queue *queue, const lii_cluster_receive *how,
                                  lii_cluster_each each, void *user)
 {
@@ -176,8 +220,7 @@ li_status lii_pg_message_receive(void *self, const lii_cluster_queue *queue, con
     lii_pg_add_number(&call, lii_pg_expired_before(now_ms, queue->retention_ms));
     add_redrive(q, &call, queue, how);
     lii_pg_add_number(&call, search_from(q->messages, local));
-    status =
-        lii_pg_message_ask(q, &q->messages->work, queue->is_fifo ? LII_PG_OPTIONS : LII_PG_QUICKLY, &call, &result);
+    status = run_receive(q, queue, how, &call, &result);
     if (status == LI_OK && queue->is_fifo && PQntuples(result) > 0)
         status = read_received(q, queue, &result);
     if (status == LI_OK) {
@@ -236,25 +279,29 @@ static void begin_page(const pass *p, int sql, const char *target, uint64_t n_ro
 
 static li_status run_page(lii_pg *q, pass *p, uint64_t n_rows, const lii_pg_call calls[2])
 {
-    PGresult *result;
-    li_status status = ask_twice(q, &q->messages->watch, LII_PG_OPTIONS, calls, 2, &result);
+    PGresult *results[2];
+    li_status status = ask_twice(q, &q->messages->watch, LII_PG_OPTIONS, calls, 2, results);
+    PGresult *result = results[1];
     int has_rows = status == LI_OK && PQntuples(result) > 0;
 
     p->n_found += has_rows ? lii_pg_number(result, 0, 0) : 0;
     p->n_removed += has_rows ? lii_pg_number(result, 0, 1) : 0;
     p->is_over = !has_rows || lii_pg_number(result, 0, 0) < n_rows;
+    PQclear(results[0]);
     PQclear(p->last);
     p->last = result;
     return status;
 }
 
-/* A row that another transaction is changing is skipped, and is deleted by the next pass. */
-li_status lii_pg_delete_older(lii_pg *q, const char *name, uint64_t before_ms)
+/* A row that another transaction is changing is skipped, and is deleted by the next pass. *n_deleted is also
+ * set after an error. */
+static li_status delete_older(lii_pg *q, const char *name, uint64_t before_ms, uint64_t *n_deleted)
 {
     li_status status = LI_OK;
     lii_pg_call calls[2];
     int i;
 
+    *n_deleted = 0;
     for (i = 0; i < PASSES_MOST; i++) {
         pass p = { .name = name };
 
@@ -264,11 +311,21 @@ li_status lii_pg_delete_older(lii_pg *q, const char *name, uint64_t before_ms)
             status = run_page(q, &p, PAGE_ROWS, calls);
         }
         PQclear(p.last);
+        *n_deleted += p.n_removed;
         if (status != LI_OK || p.n_removed == p.n_found)
             return status;
         usleep(1000u * (unsigned)(i + 1));
     }
     return LI_E_BUSY;
+}
+
+li_status lii_pg_delete_expired(lii_pg *q, const lii_pg_local *local, uint64_t before_ms)
+{
+    uint64_t n_deleted;
+    li_status status = delete_older(q, local->name, before_ms, &n_deleted);
+
+    report_lost(local->expired, local->owner, local->name, n_deleted);
+    return status;
 }
 
 li_status lii_pg_delete_ids(lii_pg *q, const char *name, uint64_t before_ms)
@@ -288,7 +345,8 @@ li_status lii_pg_delete_ids(lii_pg *q, const char *name, uint64_t before_ms)
 li_status lii_pg_message_purge(void *self, const lii_cluster_queue *queue, int with_deduplication_ids)
 {
     lii_pg *q = self;
-    li_status status = lii_pg_delete_older(q, queue->name, lii_pg_message_now(q) + LII_PG_SKEW_MS);
+    uint64_t n_deleted;
+    li_status status = delete_older(q, queue->name, lii_pg_message_now(q) + LII_PG_SKEW_MS, &n_deleted);
 
     if (status == LI_OK && with_deduplication_ids && queue->is_fifo)
         return lii_pg_delete_ids(q, queue->name, UINT64_MAX);
@@ -314,16 +372,17 @@ li_status lii_pg_message_move(void *self, const lii_cluster_queue *from, const l
                               uint64_t *n_moved)
 {
     lii_pg *q = self;
+    lii_pg_local *origin = lii_pg_local_use(q, from);
     lii_pg_local *target = lii_pg_local_use(q, to);
     uint64_t last = 0;
     uint64_t now_ms = lii_pg_message_now(q);
     uint64_t n_rows, n_before;
-    li_status status = target ? LI_OK : LI_E_NOMEM;
+    li_status status = origin && target ? LI_OK : LI_E_NOMEM;
     pass p = { .name = from->name };
     lii_pg_call calls[2];
 
     if (status == LI_OK && from->retention_ms > 0)
-        status = lii_pg_delete_older(q, from->name, lii_pg_expired_before(now_ms, from->retention_ms));
+        status = lii_pg_delete_expired(q, origin, lii_pg_expired_before(now_ms, from->retention_ms));
     if (status == LI_OK)
         status = last_key(q, from->name, &last);
     while (status == LI_OK && last > 0 && !p.is_over) {

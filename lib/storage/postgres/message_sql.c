@@ -40,6 +40,12 @@ const char *const lii_pg_message_sql[LII_PG_N_SQL] = {
     [LII_PG_RECEIVED] =
         "SELECT r.receipt, m.* FROM unnest($2::bytea[], $3::bytea[], $4::bigint[]) AS r (receipt, grp, key), LATERAL (SELECT " SHOWN_COLUMNS
         " FROM @.message WHERE queue = $1::bytea AND grp = r.grp AND key = r.key OFFSET 0) AS m",
+    /* This session's deletions minus its insertions. Only the difference within one transaction has a meaning. It is 0 if
+     * the server has track_counts=off. */
+    [LII_PG_NET_DELETIONS] = "SELECT pg_stat_get_xact_tuples_deleted('@.message'::regclass) - "
+                             "pg_stat_get_xact_tuples_inserted('@.message'::regclass)",
+    [LII_PG_DROP_EXHAUSTED] =
+        "WITH d AS (DELETE FROM @.message WHERE queue = $1::bytea RETURNING 1) SELECT count(*) FROM d",
     /* The first column is empty unless the message is in flight. */
     [LII_PG_PEEK] = "SELECT CASE WHEN visible > $2::bigint THEN receipt END, " SHOWN_COLUMNS
                     " FROM @.message WHERE queue = $1::bytea "

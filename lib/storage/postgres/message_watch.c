@@ -47,7 +47,7 @@ static li_status count_rows(lii_pg *q, lii_pg_local *local, lii_cluster_counts *
         local->count_took_ms = lii_pg_clock_ms() - began_ms;
         pthread_mutex_unlock(&all->lock);
         if (lii_pg_number(result, 0, 4) > 0)
-            lii_pg_delete_older(q, local->name, expired_ms);
+            lii_pg_delete_expired(q, local, expired_ms);
     }
     PQclear(result);
     return status;
@@ -160,6 +160,8 @@ lii_pg_local *lii_pg_local_use(lii_pg *q, const lii_cluster_queue *queue)
     if (!local && lii_table_reserve(&all->locked.by_name, 1) == LI_OK &&
         (local = lii_calloc(&q->allocator, 1, sizeof *local)) != NULL) {
         snprintf(local->name, sizeof local->name, "%s", queue->name);
+        local->expired = queue->expired;
+        local->owner = queue->owner;
         local->next = all->locked.first;
         all->locked.first = local;
         lii_table_put(&all->locked.by_name, local->name, len, local, NULL);

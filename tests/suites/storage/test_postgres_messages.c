@@ -15,6 +15,18 @@ static pg_server server;
 static li_clock *shared_clock;
 static uint64_t n_engines, dice;
 
+static char losses[2000];
+
+static void note_loss(void *self, int32_t level, const char *text, size_t len)
+{
+    size_t at = strlen(losses);
+
+    (void)self;
+    (void)level;
+    if (len > 6 && memcmp(text, "queue ", 6) == 0)
+        snprintf(losses + at, sizeof losses - at, "%.*s\n", (int)len, text);
+}
+
 static int below(int n)
 {
     dice = dice * UINT64_C(6364136223846793005) + 1442695040888963407u;
@@ -24,6 +36,8 @@ static int below(int n)
 /* schema is NULL for an engine in memory. The long TTL keeps engines that are not driven alive. */
 static li_engine *open_engine(const char *schema)
 {
+    static const li_logger_ops ops = { sizeof ops, 1, 0, "test", note_loss };
+    static const li_logger logger = { &ops, NULL };
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     const li_part *part = li_part_postgres();
     li_error err = LI_ERROR_INIT;
@@ -33,6 +47,7 @@ static li_engine *open_engine(const char *schema)
     if (!shared_clock)
         ck_assert_int_eq(li_clock_virtual_new(NULL, NULL, &shared_clock), LI_OK);
     options.clock = shared_clock;
+    options.logger = &logger;
     options.seed = ++n_engines;
     snprintf(rest, sizeof rest, "&ttl=600000&schema=%s", schema ? schema : "");
     if (schema)
@@ -273,6 +288,125 @@ START_TEST(test_a_receive_that_a_shutdown_cut_off_is_not_counted)
 }
 END_TEST
 
+/* ---- lost messages (REL-41) */
+
+#define EXPIRED(queue, n) "queue " queue ": deleted " n " at the end of the retention period\n"
+
+static void check_losses(const char *expected)
+{
+    ck_assert_str_eq(losses, expected);
+    losses[0] = '\0';
+}
+
+static void send_to_group(li_local_queue *queue, const char *group, int n)
+{
+    li_local_send send = LI_LOCAL_SEND_INIT;
+    char id[24];
+
+    for (int i = 0; i < n; i++) {
+        snprintf(id, sizeof id, "%s%d", group, i);
+        send.body = send.deduplication_id = li_z(id);
+        send.group = li_z(group);
+        ck_assert_int_eq(li_local_queue_send_message(queue, &send), LI_OK);
+    }
+}
+
+static void pass_s(uint64_t seconds)
+{
+    ck_assert_int_eq(li_clock_advance(shared_clock, seconds * LI_SECOND_NS, NULL), LI_OK);
+}
+
+/* The messages become visible again at once. */
+static size_t receive_some(li_local_queue *queue)
+{
+    li_local_message messages[10] = { { .size = sizeof messages[0] } };
+    size_t n = li_local_queue_receive(queue, 1000, 10, messages);
+
+    pass_s(1);
+    return n;
+}
+
+enum { BY_RECEIVE, BY_COUNT, BY_MOVE, N_FINDERS };
+
+START_TEST(test_rel_41_expired_messages_are_reported_once_by_the_engine_that_deletes_them)
+{
+    int is_fifo = _i % 2;
+    int finder = _i / 2;
+    const char *name = is_fifo ? "in.fifo" : "in";
+    li_engine *engines[2];
+    li_local_queue *queue, *other, *target;
+    uint64_t n_moved;
+    char schema[24];
+
+    snprintf(schema, sizeof schema, "expiry%d", _i);
+    engines[0] = open_engine(schema);
+    engines[1] = open_engine(schema);
+    queue = make_queue(engines[0], name, NULL, MOST);
+    other = make_queue(engines[1], name, NULL, MOST);
+    target = make_queue(engines[0], is_fifo ? "out.fifo" : "out", NULL, MOST);
+    send_to_group(queue, "old", 3);
+    pass_s(600);
+    send_to_group(queue, "new", 1);
+    pass_s(300);
+    check_losses("");
+    if (finder == BY_RECEIVE)
+        ck_assert_uint_eq(receive_some(queue), 1);
+    else if (finder == BY_COUNT)
+        ck_assert_uint_eq(li_local_queue_count(queue), 1);
+    else
+        ck_assert_int_eq(li_local_queue_move(queue, target, 0, &n_moved), LI_OK);
+    check_losses(is_fifo ? EXPIRED("in.fifo", "3 messages") : EXPIRED("in", "3 messages"));
+    receive_some(queue);
+    li_local_queue_count(other);
+    li_local_queue_purge(queue);
+    check_losses("");
+    end_engine(engines[0]);
+    end_engine(engines[1]);
+}
+END_TEST
+
+START_TEST(test_rel_41_one_receive_reports_expired_and_exhausted_messages_apart)
+{
+    li_engine *engine = open_engine("exhausted");
+    li_local_queue_options o = LI_LOCAL_QUEUE_OPTIONS_INIT;
+    li_local_queue *queue;
+
+    o.name = li_z("in.fifo");
+    o.is_fifo = 1;
+    o.retention_ms = 900000;
+    o.max_receive_count = 1;
+    ck_assert_int_eq(li_local_queue_new(engine, &o, &queue, NULL), LI_OK);
+    send_to_group(queue, "old", 1);
+    pass_s(600);
+    send_to_group(queue, "tried", 2);
+    ck_assert_uint_eq(receive_some(queue), 3);
+    send_to_group(queue, "new", 1);
+    pass_s(300);
+    check_losses("");
+    ck_assert_uint_eq(receive_some(queue), 1);
+    check_losses(EXPIRED("in.fifo", "1 message") "queue in.fifo: deleted 2 messages beyond its max_receive_count, "
+                                                 "because it has no dead-letter queue\n");
+    ck_assert_str_eq(pg_ask(&server, "SELECT count(*) FROM exhausted.message"), "1");
+    end_engine(engine);
+}
+END_TEST
+
+START_TEST(test_rel_41_a_dead_letter_is_no_loss)
+{
+    li_engine *engine = open_engine("letters");
+    li_local_queue *dead = make_queue(engine, _i ? "dead.fifo" : "dead", NULL, MOST);
+    li_local_queue *queue = make_queue(engine, _i ? "in.fifo" : "in", li_local_queue_get_name(dead), MOST);
+
+    send_to_group(queue, "tried", 2);
+    ck_assert_uint_eq(receive_some(queue), 2);
+    ck_assert_uint_eq(receive_some(queue), 2);
+    ck_assert_uint_eq(receive_some(queue), 0);
+    ck_assert_uint_eq(li_local_queue_count(dead), 2);
+    check_losses("");
+    end_engine(engine);
+}
+END_TEST
+
 /* ---- leases */
 
 START_TEST(test_only_the_holder_of_a_lease_moves_a_checkpoint)
@@ -316,6 +450,7 @@ static void free_clock(void)
 {
     ck_assert_int_eq(li_clock_free(shared_clock), LI_OK);
     shared_clock = NULL;
+    losses[0] = '\0';
 }
 
 Suite *suite_postgres_messages(void)
@@ -334,6 +469,10 @@ Suite *suite_postgres_messages(void)
     tcase_add_test(tcase, test_a_full_queue_takes_messages_again_when_another_engine_has_deleted_some);
     tcase_add_test(tcase, test_a_long_queue_is_moved_and_purged_completely);
     tcase_add_test(tcase, test_a_receive_that_a_shutdown_cut_off_is_not_counted);
+    tcase_add_loop_test(tcase, test_rel_41_expired_messages_are_reported_once_by_the_engine_that_deletes_them, 0,
+                        2 * N_FINDERS);
+    tcase_add_test(tcase, test_rel_41_one_receive_reports_expired_and_exhausted_messages_apart);
+    tcase_add_loop_test(tcase, test_rel_41_a_dead_letter_is_no_loss, 0, 2);
     tcase_add_test(tcase, test_only_the_holder_of_a_lease_moves_a_checkpoint);
     suite_add_tcase(suite, tcase);
     return suite;
