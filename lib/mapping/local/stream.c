@@ -320,16 +320,20 @@ static void trim_first(li_local_stream *s, lii_shard *shard)
     lii_stream_record_release(s, r);
 }
 
-/* Whether a mapping has yet to fetch the record. If none reads the shard, it is unread unless one has finished it. */
+/* Whether a mapping has yet to fetch the record. A mapping that is disabled releases its unfinished records, and would fetch them
+ * again. If none reads the shard, the record is unread unless one has finished it. */
 static int is_unread_locked(const li_local_stream *s, const lii_shard *shard, const lii_stream_record *record)
 {
     size_t number = (size_t)(shard - s->shards);
+    int is_held = atomic_load(&record->refs) > 1;
     int has_reader = 0;
 
     for (const lii_stream_reader *reader = s->readers; reader; reader = reader->next) {
-        if (number >= reader->n_positions || !reader->positions[number].is_started)
+        const lii_reader_position *at = number < reader->n_positions ? &reader->positions[number] : NULL;
+
+        if (!at || !at->is_started)
             continue;
-        if (reader->positions[number].after < record->sequence)
+        if (record->sequence > (is_held ? at->after : at->finished))
             return 1;
         has_reader = 1;
     }

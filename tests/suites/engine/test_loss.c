@@ -483,6 +483,28 @@ START_TEST(test_a_disabled_mapping_does_not_hide_or_repeat_an_expiry)
 }
 END_TEST
 
+START_TEST(test_the_failing_records_of_a_disabled_mapping_expire)
+{
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    li_local_stream *stream;
+    li_mapping *mapping;
+
+    open_engine(_i);
+    add_charge();
+    stream = add_stream(3);
+    spec.source_arn = li_z(li_local_stream_get_arn(stream));
+    spec.function = li_z("charge");
+    spec.position = LI_POSITION_TRIM_HORIZON;
+    MUST(li_mapping_create(engine, &spec, &mapping, &err));
+    pass_ms(2000);
+    MUST(li_mapping_set_enabled(engine, li_mapping_get_uuid(mapping), LI_Z, 0, &err));
+    run();
+    pass_ms(61000);
+    MUST(li_local_stream_put(stream, "key", LI_Z, "data", LI_Z, NULL));
+    check_reported("stream clicks: deleted 3 unread records");
+}
+END_TEST
+
 START_TEST(test_a_fifo_message_is_received_too_often)
 {
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
@@ -724,6 +746,7 @@ Suite *suite_loss(void)
     tcase_add_loop_test(all, test_a_topic_loses_only_the_records_that_its_consumer_has_not_finished, 0, N_MODES);
     tcase_add_loop_test(all, test_messages_expire_without_a_mapping, 0, N_MODES);
     tcase_add_loop_test(all, test_a_disabled_mapping_does_not_hide_or_repeat_an_expiry, 0, N_MODES);
+    tcase_add_loop_test(all, test_the_failing_records_of_a_disabled_mapping_expire, 0, N_MODES);
     tcase_add_loop_test(all, test_a_fifo_message_is_received_too_often, 0, N_MODES);
     tcase_add_loop_test(all, test_records_expire_without_a_mapping, 0, N_MODES);
     tcase_add_loop_test(all, test_an_engine_that_was_never_started_ends_with_an_event, 0, N_MODES);
