@@ -55,15 +55,28 @@ static void on_stop_signal(int number)
     errno = saved_errno;
 }
 
+/* A daemon may have closed its standard streams, and what it prints must not arrive as a signal. */
+static int move_above_streams(int fd)
+{
+    int moved = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+
+    close(fd);
+    if (moved >= 0)
+        fcntl(moved, F_SETFL, O_NONBLOCK);
+    return moved;
+}
+
 static int open_signal_pipe(void)
 {
     int ends[2];
 
     if (pipe(ends) != 0)
         return -errno;
-    for (int i = 0; i < 2; i++) {
-        fcntl(ends[i], F_SETFD, FD_CLOEXEC);
-        fcntl(ends[i], F_SETFL, O_NONBLOCK);
+    ends[0] = move_above_streams(ends[0]);
+    ends[1] = move_above_streams(ends[1]);
+    if (ends[0] < 0 || ends[1] < 0) {
+        close(ends[0] < 0 ? ends[1] : ends[0]);
+        return -EMFILE;
     }
     caught.pipe_out = ends[0];
     atomic_store(&caught.n_handling, 0);
