@@ -95,7 +95,9 @@ LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error
 /* Run a service until SIGTERM or SIGINT, and then do li_engine_shutdown. Call it at the end of main, and li_engine_free after it.
  * A second signal ends the grace period, unless it repeats the first within 100 ms. To stop itself, a program calls kill(getpid(), SIGTERM).
  * The program needs no signal mask, and may have threads of its own. The earlier signal actions are restored at the end.
- * Each change of li_engine_check and li_engine_check_backends is logged as a warning. An engine without a logger gets li_logger_stderr().
+ * system(3) ignores SIGINT in the whole process and then restores the action that it has found, so use popen or posix_spawn instead.
+ * Each change of li_engine_check and li_engine_check_backends is logged as a warning. An engine without a logger gets li_logger_stderr(),
+ * with the rate limit for losses (log.h).
  *   n_workers  as in li_engine_start; ignored if the workers run already
  *   grace_ms   the deadline of the shutdown; 0: 8 seconds, because Docker kills a process after 10
  * Errors: LI_E_TIMEOUT handlers still run, and may use main's variables: call fflush(stdout) and _Exit(1). LI_E_STATE another thread is in this
@@ -106,12 +108,13 @@ LI_API li_status li_engine_serve(li_engine *engine, uint32_t n_workers, uint64_t
 /* Finish the running work, store its results and end the workers, within one deadline. Call li_engine_free next.
  * Stored jobs and the records of brokers wait for the next start. Due work that is only in memory still runs, except in the last quarter of
  * the time, or in the last second if that is less. Delayed events and later retries are not awaited.
+ * Other threads can send until that work is done, so turn their callers away once li_engine_is_stopping says so. Then calls and events get LI_E_CLOSED.
  * Without workers, call it on your loop's thread, where it runs the handlers. It cannot interrupt those, or a call of the storage.
  *   deadline_ms  real milliseconds; 0: 8 seconds
  *   n_left       receives the number of events, messages and records that are only in memory, and are lost with the engine; may be NULL
  * Errors: LI_E_TIMEOUT handlers still run or are pending; err and the log name their functions. The engine cannot be freed, so exit with _Exit.
- *         Their stored jobs then run again and use no attempt, and the work in memory has been reported as lost. To wait longer instead,
- *         call this again. LI_E_MISUSE inside a handler or callback.
+ *         Their stored jobs then run again and use no attempt, and the work in memory has been reported as lost. To wait longer for
+ *         the handlers instead, call this again. LI_E_MISUSE inside a handler or callback.
  * Threads: one at a time. Since 0.9. */
 LI_API li_status li_engine_shutdown(li_engine *engine, uint64_t deadline_ms, uint64_t *n_left, li_error *err);
 

@@ -437,7 +437,7 @@ class engine
     /* Runs a service until SIGTERM or SIGINT, shuts it down, and returns 0 for main (li_engine_serve). It starts this
      * number of workers unless they run. If handlers outlast the grace period, they may still use main's variables, so
      * it flushes the output and ends the process with status 1. */
-    int serve(uint32_t workers = 0, std::chrono::milliseconds grace = std::chrono::seconds(8))
+    int serve(uint32_t workers = 4, std::chrono::milliseconds grace = std::chrono::seconds(8))
     {
         const internal::lifetime::use in_use(life_.get());
         li_error detail = LI_ERROR_INIT;
@@ -450,7 +450,7 @@ class engine
 
     /* Finishes the running handlers and the due work that is only in memory, and stops the workers (li_engine_shutdown).
      * Returns false if handlers still run at the deadline, or if work is left in memory, which is lost with the engine.
-     * Without workers, the handlers run on this thread. */
+     * The destructor waits for those handlers. Without workers, the handlers run on this thread. */
     bool shutdown(std::chrono::milliseconds deadline = std::chrono::seconds(8))
     {
         internal::lifetime *const life = life_.get(); /* a handler may destroy this object meanwhile */

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/os_signal.h"
 #include "engine/stop.h"
+#include "engine/unstored.h"
 
 enum {
     HEALTH_EVERY_MS = 1000,
@@ -77,14 +78,26 @@ static li_status catch_stop_signals(li_error *err)
     return LI_OK;
 }
 
+/* The repetition must not meet the default action, which would end the process before li_engine_free. */
+static void await_repeated_signal(const lii_os_signal *first)
+{
+    uint64_t end_ns = first->at_ns + REPEAT_WITHIN_MS * LI_MS_NS;
+    lii_os_signal next;
+
+    for (uint64_t now_ns = lii_os_now_ns(); now_ns < end_ns; now_ns = lii_os_now_ns())
+        lii_os_signals_wait((int)((end_ns - now_ns) / LI_MS_NS) + 1, &next);
+}
+
 /* The logger is set first, so that it gets the warnings of the start. */
 static li_status start_service(li_engine *engine, uint32_t n_workers, li_error *err)
 {
     const li_logger *given = engine->logger;
     li_status status = LI_OK;
 
-    if (!given)
+    if (!given) {
+        atomic_store(&engine->has_default_logger, 1);
         engine->logger = li_logger_stderr();
+    }
     if (!atomic_load(&engine->is_threaded))
         status = li_engine_start(engine, n_workers, err);
     if (status != LI_OK)
@@ -109,6 +122,8 @@ li_status li_engine_serve(li_engine *engine, uint32_t n_workers, uint64_t grace_
     if (status == LI_OK) {
         watch_health_until_signal(engine, &first);
         status = lii_shutdown(engine, grace_ms, has_second_signal, &first, err);
+        lii_unstored_report(engine); /* a further signal may end the process before li_engine_free */
+        await_repeated_signal(&first);
     }
     lii_os_signals_release();
     return status;

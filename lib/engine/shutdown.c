@@ -124,6 +124,7 @@ li_status lii_shutdown(li_engine *engine, uint64_t deadline_ms, int (*is_cut_sho
     uint64_t stop_ms = all_ms / 4 < STOP_SHARE_MOST_MS ? all_ms / 4 : STOP_SHARE_MOST_MS;
     shutdown_state s = { engine, lii_os_after_ms(all_ms - stop_ms), lii_os_after_ms(all_ms), is_cut_short, user };
 
+    atomic_store(&engine->is_shut_down, 1);
     if (drain_and_stop(&s) != LI_OK)
         return report_timeout(engine, err);
     return LI_OK;

@@ -170,8 +170,8 @@ static void write_function(running_text *t)
 
     if (t->n == 0 || t->len >= LII_RUNNING_TEXT_SIZE)
         return;
-    t->len +=
-        (size_t)snprintf(t->text + t->len, LII_RUNNING_TEXT_SIZE - t->len, "%s%s (%zu)", before, t->function, t->n);
+    t->len += (size_t)snprintf(t->text + t->len, LII_RUNNING_TEXT_SIZE - t->len, "%s%s (%zu running)", before,
+                               t->function, t->n);
 }
 
 static void count_running(void *running_so_far, const li_id *id, const char *function)
@@ -323,7 +323,7 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_
                      wait_for_workers_locked(engine, deadline, keeps_waiting_locked, user);
     else
         is_stopped = !lii_has_work_locked(engine);
-    if (is_stopped && atomic_load(&engine->is_closed)) {
+    if (is_stopped && lii_is_ending(engine)) {
         atomic_store(&engine->phase, LII_PHASE_STOPPING);
         allow_last_takes_locked(engine, 0);
     } else if (is_stopped) {

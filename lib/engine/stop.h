@@ -16,7 +16,7 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_
 
 enum { LII_RUNNING_TEXT_SIZE = 200 };
 
-/* Writes what a stop waits for, such as "the handlers of mail (2), ship (1)". */
+/* Writes what a stop waits for, such as "the handlers of mail (2 running), ship (1 running)". */
 void lii_stop_describe_running(li_engine *engine, char text[LII_RUNNING_TEXT_SIZE]);
 
 /* Stores the finished work, and tells the queue that the unfinished work was not interrupted by a crash. */

@@ -115,15 +115,16 @@ uint64_t lii_unstored_count(li_engine *engine)
 
 /* ---- reporting */
 
-/* Returns 0 if the last report of this kind had the same count. */
+/* Returns 0 if an earlier report of this kind has covered the count. */
 static int is_new_count(li_engine *engine, const lii_loss *loss)
 {
     uint64_t *n_reported = &engine->locked.losses.n_unstored[loss->kind];
     int is_new;
 
     pthread_mutex_lock(&engine->lock);
-    is_new = *n_reported != loss->count;
-    *n_reported = loss->count;
+    is_new = loss->count > *n_reported;
+    if (is_new)
+        *n_reported = loss->count;
     pthread_mutex_unlock(&engine->lock);
     return is_new;
 }

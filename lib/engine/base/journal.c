@@ -114,6 +114,13 @@ static int is_for_history(int32_t step)
            step == LI_STEP_DELIVERY_FAILED || step == LI_STEP_RECURSION;
 }
 
+static int is_logged_step(const li_engine *engine, int32_t step)
+{
+    if (step == LI_STEP_DROPPED || step == LI_STEP_QUARANTINED)
+        return lii_journal_logs(engine);
+    return step == LI_STEP_DELIVERED && engine->logger;
+}
+
 void lii_journal(li_engine *engine, int32_t step, const li_id *id, const char *function, uint32_t attempt, const char *why)
 {
     char text[LI_ID_TEXT_SIZE] = "";
@@ -124,7 +131,7 @@ void lii_journal(li_engine *engine, int32_t step, const li_id *id, const char *f
     if (step < LI_STEP_INIT ? !lii_journal_has_lines(engine) : !lii_journal_has_steps(engine))
         return;
     now = lii_now_ns(engine);
-    if (engine->logger && step > LI_STEP_SUCCEEDED && step < LI_STEP_INIT) {     /* it failed, or cannot be read */
+    if (is_logged_step(engine, step)) {
         if (id)
             li_id_format(id, text);
         if (id || function[0])

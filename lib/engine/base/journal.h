@@ -34,10 +34,10 @@ static inline int lii_journal_has_lines(const li_engine *engine)
     return LII_CONFIG(engine, journal_lines) > 0 || (lii_detours(engine) & LII_DETOUR_LISTENER) != 0;
 }
 
-/* Whether lii_journal also logs the events that have failed or cannot be read. */
+/* Whether lii_journal also logs the events that are dropped or cannot be read. */
 static inline int lii_journal_logs(const li_engine *engine)
 {
-    return engine->logger && lii_journal_has_lines(engine);
+    return engine->logger && !atomic_load(&engine->has_default_logger) && lii_journal_has_lines(engine);
 }
 
 /* Write a line if somebody wants it. function and why live as long as the engine, or are static. */

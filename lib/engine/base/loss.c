@@ -121,6 +121,7 @@ void lii_loss_report(li_engine *engine, const lii_loss *loss, const char *format
 {
     const loss_rule *rule = &loss_rules[loss->kind];
     const li_logger *logger = engine->logger;
+    int is_limited = rule->limits_logger || atomic_load(&engine->has_default_logger);
     char text[LOSS_TEXT_SIZE];
     va_list arguments;
 
@@ -133,7 +134,7 @@ void lii_loss_report(li_engine *engine, const lii_loss *loss, const char *format
         return;
     if (engine->is_virtual)
         lii_log(logger, rule->is_info_in_tests ? LI_LOG_INFO : LI_LOG_WARN, "%s", text);
-    else if (rule->is_total || (logger && !rule->limits_logger))
+    else if (rule->is_total || (logger && !is_limited))
         lii_log(logger_or_stderr(engine), LI_LOG_WARN, "%s", text);
     else
         print_limited(engine, loss, text);

@@ -135,6 +135,8 @@ struct li_engine {
     int32_t is_open;             /* the backends are; what a queue says before that is of its opening */
     int32_t is_freeing;          /* engine.c */
     atomic_int is_closed;        /* li_engine_close was called */
+    atomic_int is_shut_down;     /* li_engine_shutdown has begun, so its stop is final */
+    atomic_int has_default_logger; /* li_engine_serve has set the logger, so losses keep their rate limit */
     atomic_int is_interrupting;  /* close.c has begun to interrupt invocations */
     atomic_int n_blocked_callers; /* threads that wait in li_invoke for a durable execution */
     lii_timer flush;             /* event/queue_host.c: of a driven engine, when the queue has something to make durable */
@@ -488,6 +490,12 @@ static inline int lii_starts_work(const li_engine *engine, int is_volatile)
 static inline int lii_skips_callbacks(const li_engine *engine)
 {
     return !LII_CONFIG(engine, close_callbacks) && atomic_load(&engine->is_closed);
+}
+
+/* Whether a stop leaves the engine stopped for good. */
+static inline int lii_is_ending(const li_engine *engine)
+{
+    return atomic_load(&engine->is_closed) || atomic_load(&engine->is_shut_down);
 }
 
 /* Whether a shutdown refuses an invocation of this type (LI_EVENT, ...) from the calling thread. */

@@ -344,7 +344,7 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
         return lii_shut(engine, err);
     if (!LII_OS_HAS_THREADS)
         return lii_os_lacks(err, "starting worker threads", "drive the engine with li_engine_step instead");
-    if (atomic_load(&engine->is_closed))
+    if (lii_is_ending(engine))
         return lii_error(err, LI_E_STATE, LI_DETAIL_NONE, NULL, "the engine is closed and cannot be started again; create a new one");
     if (n_workers < 1 || n_workers > 1024)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_LIMIT_RANGE, "n_workers", "n_workers must be between 1 and 1024, but is %u",

@@ -24,6 +24,6 @@ expect() {
 }
 
 expect backlog 0 '100 done,destroyed,'
-expect blocked 1 'from cout,from printf,' 'waited for the handlers of read (1)'
+expect blocked 1 'from cout,from printf,' 'waited for the handlers of read (1 running)'
 expect shutdown 0 '0 after 1,1 after 1,' 'dropped 1 unfinished event'
-expect responder 0 '' 'closing for 5 seconds, and waits for the handlers of fetch (1)'
+expect responder 0 '' 'closing for 5 seconds, and waits for the handlers of fetch (1 running)'

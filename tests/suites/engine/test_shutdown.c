@@ -198,7 +198,7 @@ START_TEST(test_rel_65_shutdown_names_a_pending_handler_and_a_later_one_complete
     WAIT_WHILE(!pending)
         li_engine_step(engine, NULL);
     ck_assert_int_eq(li_engine_shutdown(engine, 50, NULL, &why), LI_E_TIMEOUT);
-    check_contains(why.text, "the handlers of pending (1)");
+    check_contains(why.text, "the handlers of pending (1 running)");
     ck_assert_int_eq(li_engine_free(engine), LI_E_BUSY);
     ck_assert_int_eq(li_invocation_respond(pending, "1", 1), LI_OK);
 }
@@ -215,8 +215,8 @@ START_TEST(test_rel_65_a_timeout_names_each_function_once_and_reports_the_events
     WAIT_UNTIL(n_started == 3);
     send_events("work", 4);
     ck_assert_int_eq(li_engine_shutdown(engine, 50, &n_left, &why), LI_E_TIMEOUT);
-    check_contains(why.text, "hang (2)");
-    check_contains(why.text, "also-hangs (1)");
+    check_contains(why.text, "hang (2 running)");
+    check_contains(why.text, "also-hangs (1 running)");
     ck_assert_int_eq(count_logged(why.text), 1);
     ck_assert_uint_eq(n_left, 7);
     ck_assert_int_eq(count_logged("7 unfinished events"), 1);
@@ -234,6 +234,16 @@ static int32_t end_from_inside(li_invocation *invocation, void *environment, voi
     return LI_DONE;
 }
 
+START_TEST(test_rel_65_an_engine_that_was_shut_down_refuses_events)
+{
+    start_workers(_i);
+    ck_assert_int_eq(li_engine_shutdown(engine, NEVER_MS, NULL, &why), LI_OK);
+    ck_assert(li_engine_is_stopping(engine));
+    ck_assert_int_eq(li_invoke_event(engine, "work", LI_Z, "{}", LI_Z, NULL, NULL, &why), LI_E_CLOSED);
+    ck_assert_int_eq(li_engine_start(engine, 1, &why), LI_E_STATE);
+}
+END_TEST
+
 START_TEST(test_both_calls_refuse_null_and_a_handler)
 {
     ck_assert_int_eq(li_engine_shutdown(NULL, 0, NULL, &why), LI_E_INVALID);
@@ -248,7 +258,7 @@ END_TEST
 
 static void *release_after_warning(void *unused)
 {
-    WAIT_UNTIL(count_logged("closing for 5 seconds, and waits for the handlers of slow (1)") == 1);
+    WAIT_UNTIL(count_logged("closing for 5 seconds, and waits for the handlers of slow (1 running)") == 1);
     is_released = 1;
     return unused;
 }
@@ -285,22 +295,22 @@ static int is_default_or_own(int number)
     return action.sa_handler == SIG_DFL || action.sa_handler == count_signal;
 }
 
-static void *run_script(void *script)
+static void *run_script(void *steps)
 {
     WAIT_UNTIL(!is_default_or_own(SIGTERM) && !is_default_or_own(SIGINT));
-    (*(void (**)(void))script)();
+    (*(void (**)(void))steps)();
     return NULL;
 }
 
 /* The script runs on a thread that blocks no signal. */
-static li_status serve_beside(void (*script)(void), uint64_t grace_ms)
+static li_status serve_beside(void (*steps)(void), uint64_t grace_ms)
 {
     pthread_t thread;
     li_status status;
 
     signal(SIGTERM, count_signal);
     signal(SIGINT, SIG_DFL);
-    ck_assert_int_eq(pthread_create(&thread, NULL, run_script, (void *)&script), 0);
+    ck_assert_int_eq(pthread_create(&thread, NULL, run_script, (void *)&steps), 0);
     status = li_engine_serve(engine, 2, grace_ms, &why);
     pthread_join(thread, NULL);
     return status;
@@ -328,6 +338,8 @@ START_TEST(test_rel_65_serve_ends_at_a_signal_on_any_thread_and_restores_the_act
     ck_assert(is_default_or_own(SIGINT));
     raise(SIGTERM);
     ck_assert_int_eq(n_own_signals, 1);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+    open_engine(&keeper);
     ck_assert_int_eq(serve_beside(terminate, NEVER_MS), LI_OK);
 }
 END_TEST
@@ -397,7 +409,7 @@ START_TEST(test_a_second_signal_ends_the_grace_period)
 {
     send_events("hang", 1);
     ck_assert_int_eq(serve_beside(terminate_twice, NEVER_MS), LI_E_TIMEOUT);
-    check_contains(why.text, "the handlers of hang (1)");
+    check_contains(why.text, "the handlers of hang (1 running)");
 }
 END_TEST
 
@@ -413,7 +425,7 @@ START_TEST(test_a_second_signal_ends_the_wait_for_a_handler_that_has_timed_out)
     ck_assert_int_eq(li_function_set_option(engine, "slow", LI_OPTION_RETRIES, 0, NULL, NULL), LI_OK);
     send_events("slow", 1);
     ck_assert_int_eq(serve_beside(terminate_twice_after_the_timeout, NEVER_MS), LI_E_TIMEOUT);
-    check_contains(why.text, "the handlers of slow (1)");
+    check_contains(why.text, "the handlers of slow (1 running)");
 }
 END_TEST
 
@@ -440,6 +452,39 @@ START_TEST(test_a_signal_that_is_repeated_at_once_counts_as_one)
     send_events("hang", 1);
     status = serve_beside(terminate_as_timeout_does, NEVER_MS);
     ck_assert(status == LI_OK || was_delayed);
+}
+END_TEST
+
+static void terminate_again_after_the_shutdown(void)
+{
+    int64_t began_ms = wait_now_ms();
+
+    raise(SIGTERM);
+    poll(NULL, 0, 40);
+    raise(SIGTERM);
+    was_delayed = wait_now_ms() - began_ms >= 99;
+}
+
+START_TEST(test_a_repeated_signal_is_caught_even_if_the_shutdown_is_faster)
+{
+    ck_assert_int_eq(serve_beside(terminate_again_after_the_shutdown, NEVER_MS), LI_OK);
+    ck_assert(n_own_signals == 0 || was_delayed);
+}
+END_TEST
+
+static void print_and_terminate(void)
+{
+    static const char line[] = "a line that is longer than a signal in the pipe\n";
+
+    ck_assert_int_eq(write(STDOUT_FILENO, line, sizeof line), -1);
+    terminate();
+}
+
+START_TEST(test_the_signal_pipe_does_not_replace_closed_standard_streams)
+{
+    close(STDIN_FILENO);
+    close(STDOUT_FILENO);
+    ck_assert_int_eq(serve_beside(print_and_terminate, NEVER_MS), LI_OK);
 }
 END_TEST
 
@@ -493,6 +538,39 @@ START_TEST(test_serve_gives_only_an_engine_without_a_logger_the_standard_error)
 }
 END_TEST
 
+static int32_t fail_for_good(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    (void)user;
+    li_invocation_no_retry(invocation);
+    return LI_FAILED;
+}
+
+START_TEST(test_rel_41_serve_limits_the_lines_about_losses_and_reports_what_is_left)
+{
+    li_invoke_options later = LI_INVOKE_OPTIONS_INIT;
+    FILE *errors = tmpfile();
+    int saved = dup(STDERR_FILENO);
+
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+    open_engine(NULL);
+    add("fails", fail_for_good, 600000);
+    send_events("fails", 50);
+    later.delay_ms = NEVER_MS;
+    ck_assert_int_eq(li_invoke_event(engine, "work", LI_Z, "{}", LI_Z, &later, NULL, &why), LI_OK);
+    dup2(fileno(errors), STDERR_FILENO);
+    ck_assert_int_eq(serve_beside(terminate, NEVER_MS), LI_OK);
+    dup2(saved, STDERR_FILENO);
+    close(saved);
+    rewind(errors);
+    logged[fread(logged, 1, sizeof logged - 1, errors)] = '\0';
+    fclose(errors);
+    ck_assert_int_ge(count_logged("has failed for good, and is lost"), 1);
+    ck_assert_int_lt(count_logged("retries-exhausted"), 25);
+    ck_assert_int_eq(count_logged("dropped 1 unfinished event"), 1);
+}
+END_TEST
+
 Suite *suite_shutdown(void);
 
 Suite *suite_shutdown(void)
@@ -507,6 +585,7 @@ Suite *suite_shutdown(void)
     tcase_add_loop_test(c, test_rel_65_shutdown_counts_delayed_events_and_messages_without_waiting, 0, 2);
     tcase_add_loop_test(c, test_rel_65_shutdown_names_a_pending_handler_and_a_later_one_completes, 0, 2);
     tcase_add_test(c, test_rel_65_a_timeout_names_each_function_once_and_reports_the_events_in_memory);
+    tcase_add_loop_test(c, test_rel_65_an_engine_that_was_shut_down_refuses_events, 0, 2);
     tcase_add_test(c, test_both_calls_refuse_null_and_a_handler);
     tcase_add_loop_test(c, test_a_close_that_waits_for_five_seconds_names_the_handler, 0, 2);
     tcase_add_loop_test(c, test_rel_65_serve_ends_at_a_signal_on_any_thread_and_restores_the_actions, 0, 2);
@@ -516,9 +595,12 @@ Suite *suite_shutdown(void)
     tcase_add_test(c, test_a_second_signal_ends_the_grace_period);
     tcase_add_test(c, test_a_second_signal_ends_the_wait_for_a_handler_that_has_timed_out);
     tcase_add_test(c, test_a_signal_that_is_repeated_at_once_counts_as_one);
+    tcase_add_test(c, test_a_repeated_signal_is_caught_even_if_the_shutdown_is_faster);
+    tcase_add_test(c, test_the_signal_pipe_does_not_replace_closed_standard_streams);
     tcase_add_test(c, test_the_signal_of_a_forked_child_ends_only_that_child);
     tcase_add_test(c, test_serve_logs_each_change_of_health_once);
     tcase_add_test(c, test_serve_gives_only_an_engine_without_a_logger_the_standard_error);
+    tcase_add_test(c, test_rel_41_serve_limits_the_lines_about_losses_and_reports_what_is_left);
     suite_add_tcase(suite, c);
     return suite;
 }
