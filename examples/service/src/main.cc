@@ -25,7 +25,7 @@ try {
     const auto orders = shop.queue("orders");
     for (std::string line; std::getline(std::cin >> std::ws, line);)
         orders.send(line);
-    return shop.stop(std::chrono::seconds(30)) ? 0 : 1;
+    return shop.shutdown() ? 0 : 1;
 } catch (const std::exception &failure) {
     std::cerr << failure.what() << '\n';
     return 1;
