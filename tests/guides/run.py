@@ -107,7 +107,10 @@ class Terminal:
             wait_until(command, lambda: status.exists() or self.shell.poll() is not None, timeout_s=COMMAND_TIMEOUT_S, interval_s=0.01)
         if not status.exists():
             self.fail(command, "it did not end", out.read_text(errors="replace"))
-        return ends_line(out.read_text(errors="replace")), int(status.read_text())
+        output = out.read_text(errors="replace")
+        if RELEASE:  # since 0.9, a program without a logger prints this loss (REL-41)
+            output = re.sub(r"^lambdainvoke: \S+ \S+: failed for good .*\n", "", output, flags=re.M)
+        return ends_line(output), int(status.read_text())
 
     def fail(self, what, wanted, got):
         sys.exit(f"$ {what}\n---- expected\n{wanted}\n---- got\n{got}---- background commands printed\n{self.log.read_text(errors='replace')[-4000:]}")

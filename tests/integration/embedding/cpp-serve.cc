@@ -60,6 +60,8 @@ static int shut_down()
     jobs.function("mail", [&](string_view) { n_done++; });
     jobs.send("mail");
     std::cout << jobs.shutdown() << " after " << n_done << "\n";
+    jobs = lambdainvoke::open_jobs(nullptr, "");
+    jobs.function("mail", [&](string_view) { n_done++; });
     jobs.send("mail", "{}", lambdainvoke::send_options().after(10min));
     std::cout << jobs.shutdown() << " after " << n_done << "\n";
     return 0;
