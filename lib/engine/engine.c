@@ -7,6 +7,7 @@
 #include "engine/feeder.h"
 #include "engine/function/index.h"
 #include "engine/settings/rows.h"
+#include "engine/stop.h"
 #include "engine/unstored.h"
 
 #include <stdio.h>
@@ -577,6 +578,7 @@ static void take_apart(li_engine *engine)
     store = engine->store_ops;
     store_self = engine->store;
     queue.close(queue_self);
+    lii_stop_report_results(engine);
     store.close(store_self);
     lii_loss_flush(engine);
     lii_functions_free(engine);

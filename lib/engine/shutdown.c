@@ -31,6 +31,7 @@ static void look_for_cut(shutdown_state *s)
         return;
     s->drain_end_ns = 0;
     s->end_ns = soon_ns;
+    lii_stop_set_deadline(s->engine, soon_ns);
 }
 
 static int is_before_end(void *state)
@@ -46,7 +47,7 @@ static void work_until_idle(shutdown_state *s, const uint64_t *end_ns)
 {
     li_engine *engine = s->engine;
 
-    while (li_engine_drain(engine) == LI_E_BUSY && lii_os_now_ns() < *end_ns) {
+    while ((li_engine_drain(engine) == LI_E_BUSY || lii_stop_awaits_results(engine)) && lii_os_now_ns() < *end_ns) {
         uint64_t n_steps = 0;
 
         li_engine_step(engine, &n_steps);
@@ -83,14 +84,18 @@ static uint64_t ms_until_end(const shutdown_state *s)
 static li_status drain_and_stop(shutdown_state *s)
 {
     uint64_t soon_ns;
+    li_status status;
 
+    lii_stop_set_deadline(s->engine, s->end_ns);
     work_until_idle(s, &s->drain_end_ns);
     soon_ns = lii_os_after_ms(STOP_LEAST_MS);
     if (s->end_ns < soon_ns)
         s->end_ns = soon_ns;
     if (!atomic_load(&s->engine->is_threaded))
         finish_driven(s);
-    return lii_stop(s->engine, ms_until_end(s), is_before_end, s);
+    status = lii_stop(s->engine, ms_until_end(s), is_before_end, s);
+    lii_stop_set_deadline(s->engine, 0);
+    return status;
 }
 
 /* The process will probably exit without li_engine_free, which would report the work that is only in memory. */

@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 
+#include "base/log.h"
 #include "engine/base/calls.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
@@ -216,6 +217,31 @@ static void tell_registries(li_engine *engine)
     }
 }
 
+void lii_stop_set_deadline(li_engine *engine, uint64_t deadline_ns)
+{
+    if (engine->sharing.ops)
+        engine->sharing.ops->set_deadline(engine->sharing.self, deadline_ns);
+}
+
+static uint64_t count_unstored_results(li_engine *engine)
+{
+    return engine->sharing.ops ? engine->sharing.ops->count_unstored(engine->sharing.self) : 0;
+}
+
+int lii_stop_awaits_results(li_engine *engine)
+{
+    return atomic_load(&engine->is_threaded) && count_unstored_results(engine) > 0;
+}
+
+void lii_stop_report_results(li_engine *engine)
+{
+    uint64_t n = count_unstored_results(engine);
+
+    if (n > 0)
+        lii_log(engine->logger, LI_LOG_WARN, "queue: the results of %llu %s could not be stored, so %s may run again",
+                (unsigned long long)n, n == 1 ? "event" : "events", n == 1 ? "it" : "they");
+}
+
 /* The process will probably exit next. Finished work must not be repeated, and unfinished work must not look like a
  * crash. */
 void lii_stop_prepare_for_exit(li_engine *engine)
@@ -226,6 +252,7 @@ void lii_stop_prepare_for_exit(li_engine *engine)
         engine->queue_ops.interrupt(engine->queue);
     if (engine->queue_ops.flush)
         lii_call_flush(engine);
+    lii_stop_report_results(engine);
     lii_loss_flush(engine);
 }
 

@@ -22,6 +22,11 @@ void lii_stop_describe_running(li_engine *engine, char text[LII_RUNNING_TEXT_SIZ
 /* Stores the finished work, and tells the queue that the unfinished work was not interrupted by a crash. */
 void lii_stop_prepare_for_exit(li_engine *engine);
 
+/* These three concern a shared queue, which stores results in the background (base/sharing.h). */
+void lii_stop_set_deadline(li_engine *engine, uint64_t deadline_ns);
+int lii_stop_awaits_results(li_engine *engine);  /* the queue's thread is still trying to store some */
+void lii_stop_report_results(li_engine *engine); /* logs those that it has not stored */
+
 /* Whether this thread may wait for the end of the engine. The error names the public function `call`. */
 li_status lii_shutdown_check(li_engine *engine, const char *call, li_error *err);
 

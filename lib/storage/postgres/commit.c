@@ -351,7 +351,7 @@ static int may_retry(lii_pg *q, uint64_t *failing_ms)
         *failing_ms = q->batch.failed_ms;
         atomic_store(&q->batch.failing_ms, *failing_ms);
     }
-    return q->batch.failed_ms - *failing_ms <= patience_ms;
+    return q->batch.failed_ms - *failing_ms <= patience_ms && !lii_pg_ends_within(q, 0);
 }
 
 /* Retries during the first seconds of an outage, which may be a failover or a short lock. Later batches of that outage

@@ -412,6 +412,8 @@ static li_status send_heartbeat(lii_pg *q, heartbeat *h, li_error *err)
     uint64_t asked_ms = lii_pg_clock_ms();
     li_status status = try_heartbeat(q, h, err);
 
+    if (lii_pg_keeper_is_ending(q)) /* give_sign ignores a failure then */
+        return status;
     /* the connection was closed while it was idle */
     if (status == LI_E_UNKNOWN && lii_pg_clock_ms() - asked_ms < q->ttl_ms / LII_PG_BEATS)
         status = try_heartbeat(q, h, err);
@@ -465,6 +467,10 @@ static li_status give_sign(lii_pg *q, heartbeat *h)
     li_status status;
 
     status = send_heartbeat(q, h, &err);
+    if (status != LI_OK && lii_pg_keeper_is_ending(q)) { /* it was interrupted, which shows no outage */
+        h->n = 0;
+        return status;
+    }
     detect_gap(q, status == LI_OK ? h->results[h->n + AT_BEAT] : NULL);
     is_gone = status == LI_OK && PQntuples(h->results[h->n + AT_BEAT]) == 0;
     pthread_mutex_lock(&q->lock);

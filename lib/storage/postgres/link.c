@@ -208,7 +208,7 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
     li_slice why;
     li_status status;
 
-    if (is_cut_off(q, link)) {
+    if (is_cut_off(q, link) || lii_pg_has_stopped_trying(q, link)) {
         if (link == &q->commit) /* an error on an open connection counts as a refusal, which is not retried */
             lii_pg_disconnect(link);
         return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0,
@@ -222,7 +222,7 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
         return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: %s", q->place,
                         link->is_over_limit ? "too many connections" : "not connected to the database");
     link->generation = atomic_load(&q->generation);
-    link->conn = PQconnectdbParams(names, values, 1);
+    link->conn = lii_pg_dial(q, names, values);
     link->is_over_limit = is_connection_limit(PQerrorMessage(link->conn));
     if (PQstatus(link->conn) == CONNECTION_OK) {
         PQsetNoticeReceiver(link->conn, notice, link);
@@ -237,6 +237,8 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
     }
     link->failed_ms = lii_pg_clock_ms();
     why = reason_of(link->conn ? PQerrorMessage(link->conn) : "out of memory");
+    if (PQstatus(link->conn) != CONNECTION_BAD)
+        why = lii_slice("timeout expired", LI_Z);
     status = link->conn && PQconnectionNeedsPassword(link->conn) ? LI_E_DENIED : LI_E_IO;
     lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s: %.*s", q->place, LII_TEXT(why));
     lii_pg_disconnect(link);
@@ -301,7 +303,7 @@ static int wait_for(lii_pg *q, lii_pg_link *link, int wants_write, uint64_t unti
     while ((now_ms = lii_pg_clock_ms()) < until_ms) {
         if (poll(&p, 1, (int)(until_ms - now_ms < look_ms ? until_ms - now_ms : look_ms)) != 0)
             return 1;
-        if (is_cut_off(q, link))
+        if (is_cut_off(q, link) || lii_pg_stops_waiting(q, began_ms))
             break;
         if (owes_heartbeats)
             lii_pg_pulse(q, now_ms - began_ms);
@@ -433,6 +435,7 @@ static int has_lost_statements(lii_pg *q, lii_pg_link *link, const PGresult *res
 /* A keeper that is locked out has written no heartbeat, so its silence goes on. */
 static void note_response(lii_pg *q, lii_pg_link *link, PGresult *const *results, size_t n)
 {
+    lii_pg_note_sign_of_server(q);
     for (size_t i = 0; i < n; i++) {
         if (lii_pg_is_error(results[i], "55P03"))
             link->is_locked_out = 1;

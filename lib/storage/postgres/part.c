@@ -314,6 +314,8 @@ static li_status connect_to(lii_pg *q, li_slice uri, li_error *err)
         status = lii_no_memory(err, "a queue");
     if (status == LI_OK)
         status = lii_pg_connect(q, &q->commit, err);
+    if (status == LI_OK)
+        lii_pg_dial_learn(q, q->commit.conn);
     return status;
 }
 

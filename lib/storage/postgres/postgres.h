@@ -4,6 +4,7 @@
  * What is true stands in rows. A host owns nothing but its leases; whatever else it has in memory is a copy or a count.
  *
  *   link.c     a connection: statements go out together, and their results are awaited until a deadline
+ *   dial.c, ending.c   how a connection is opened, and how the engine's end limits all waits
  *   tables.c   the tables, and how they are made
  *   schema.c   all statements
  *   batch.c, commit.c   all puts, outcomes, settings, ends and delays that wait become one transaction
@@ -163,6 +164,21 @@ void lii_pg_send(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t 
 int lii_pg_is_error(const PGresult *result, const char *sqlstate);
 uint64_t lii_pg_silent_ms(lii_pg *q); /* for how long the keeper has had no answer */
 uint64_t lii_pg_clock_ms(void);       /* monotonic */
+
+/* ---- dial.c */
+void lii_pg_dial_learn(lii_pg *q, PGconn *conn); /* from the first connection, before any other thread has q */
+/* Like PQconnectdbParams. After a timeout, the status is neither CONNECTION_OK nor CONNECTION_BAD. */
+PGconn *lii_pg_dial(lii_pg *q, const char *const *names, const char *const *values);
+
+/* ---- ending.c */
+void lii_pg_set_deadline(void *self, uint64_t deadline_ns);        /* lii_sharing_ops.set_deadline */
+uint64_t lii_pg_count_unstored(void *self);                        /* lii_sharing_ops.count_unstored */
+void lii_pg_begin_end(lii_pg *q);                                  /* the engine is being freed */
+int lii_pg_ends_within(lii_pg *q, uint64_t ms);                    /* whether the deadline will have passed by then */
+int lii_pg_keeper_is_ending(lii_pg *q);                            /* this is the keeper's thread, and it is to stop */
+int lii_pg_stops_waiting(lii_pg *q, uint64_t began_ms);            /* for a response that has been awaited since then */
+int lii_pg_has_stopped_trying(lii_pg *q, const lii_pg_link *link); /* its next statement must fail at once */
+void lii_pg_note_sign_of_server(lii_pg *q);
 
 /* ---- events and lanes */
 
@@ -357,6 +373,17 @@ struct lii_pg {
         int64_t most_ms;
         int is_known;
     } clock;
+
+    struct { /* dial.c */
+        uint64_t timeout_ms;
+        int has_one_address;
+    } dialing;
+    struct {                        /* ending.c */
+        atomic_ullong deadline_ns;  /* monotonic; 0: none */
+        atomic_ullong responded_ms; /* monotonic: the last response on any connection */
+        atomic_int has_shut_down;
+        atomic_int is_silent; /* a wait has ended after the deadline, and nothing has come since it began */
+    } ending;
 
     atomic_int suspects_lock; /* a statement had a lock timeout (stall.c) */
     atomic_int was_denied;    /* a statement was, and stall.c has not yet seen all privileges */

@@ -455,6 +455,7 @@ static li_status watch(void *self, int is_on)
         lii_pg_holding_begin(q);
         return lii_pg_keeper_start(q);
     }
+    lii_pg_begin_end(q);
     lii_pg_keeper_stop(q);
     lii_pg_holding_end(q);
     return LI_OK;
@@ -509,6 +510,8 @@ static const lii_sharing_ops sharing_ops = {
     .find_unique = lii_pg_find_unique,
     .is_superseded = queue_is_superseded,
     .has_successor = queue_has_successor,
+    .set_deadline = lii_pg_set_deadline,
+    .count_unstored = lii_pg_count_unstored,
 };
 
 static li_status queue_open(void *self, const li_queue_host *host, li_error *err)
@@ -607,11 +610,14 @@ static void give_back(lii_pg *q)
     pthread_mutex_unlock(&q->lock);
 }
 
-/* A flush does not retry the changes that row_locks.c has postponed. */
+/* A flush does not retry the changes that have failed, or that row_locks.c has postponed. Failed ones get another try only
+ * after a shutdown, which keeps it short. */
 static void write_postponed(lii_pg *q)
 {
+    int is_short = lii_pg_ends_within(q, 0);
+
     pthread_mutex_lock(&q->lock);
-    if (!q->locked.is_committing && q->locked.again && q->batch.suspects_row_locks) {
+    if (!q->locked.is_committing && q->locked.again && (q->batch.suspects_row_locks || is_short)) {
         q->locked.is_stopping = 1; /* one try */
         lii_pg_turn_locked(q);
         q->locked.is_stopping = 0;

@@ -1,5 +1,5 @@
-/* test_postgres_shutdown.c - what li_engine_shutdown leaves in PostgreSQL when handlers outlast its deadline (REL-65).
- * Where SQLite must give the same result, a loop runs the test on both. */
+/* test_postgres_shutdown.c - what li_engine_shutdown leaves in PostgreSQL when handlers outlast its deadline (REL-65),
+ * or the server is silent, refuses or is slow. Where SQLite must give the same result, a loop runs the test on both. */
 #include <lambdainvoke/durable.h>
 #include <lambdainvoke/jobs.h>
 #include <lambdainvoke/postgres.h>
@@ -177,6 +177,131 @@ START_TEST(test_dur_4_the_event_of_an_execution_that_outlasts_the_deadline_keeps
 }
 END_TEST
 
+/* ---- the server has an incident */
+
+static atomic_int n_warnings; /* of two results that were not stored */
+
+static void count_warning(void *self, int32_t level, const char *text, size_t len)
+{
+    static const char wanted[] = "queue: the results of 2 events could not be stored, so they may run again";
+
+    (void)self;
+    (void)level;
+    if (len == strlen(wanted) && memcmp(text, wanted, len) == 0)
+        n_warnings++;
+}
+
+static void signal_server(const char *backends, int number)
+{
+    char *rest;
+
+    kill(server.pid, number);
+    for (long pid; (pid = strtol(backends, &rest, 10)) > 0; backends = rest)
+        kill((pid_t)pid, number);
+}
+
+/* A child lets the server continue when the test's process has ended, even by a timeout. */
+static void freeze_server(void)
+{
+    const char *backends =
+        pg_ask(&server, "SELECT string_agg(pid::text, ' ') FROM pg_stat_activity WHERE usename = 'worker'");
+    int ends[2];
+    char byte;
+
+    ck_assert_int_eq(pipe(ends), 0);
+    if (fork() == 0) {
+        setsid();
+        close(ends[1]);
+        (void)!read(ends[0], &byte, 1);
+        signal_server(backends, SIGCONT);
+        _exit(0);
+    }
+    signal_server(backends, SIGSTOP);
+}
+
+static void refuse_worker(void)
+{
+    pg_ask(&server, "ALTER ROLE worker NOLOGIN");
+    pg_ask(&server, "SELECT count(pg_terminate_backend(pid, 30000)) FROM pg_stat_activity WHERE usename = 'worker'");
+}
+
+static li_invocation *_Atomic two_pending[2];
+
+static int32_t keep_pending(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    (void)user;
+    two_pending[n_starts++] = invocation;
+    return LI_PENDING;
+}
+
+/* No timeout of the library but the 15 seconds of a statement expires before the test's. */
+static void start_two_jobs(void)
+{
+    static const li_logger_ops ops = { sizeof ops, 1, 0, "test", count_warning };
+    static const li_logger logger = { &ops, NULL };
+    const char *uri = pg_uri(&server, "&user=worker&ttl=600000&connect_timeout=600");
+
+    pg_ask(&server, "CREATE ROLE worker SUPERUSER");
+    pg_ask(&server, "ALTER ROLE worker LOGIN");
+    MUST(li_jobs_open(&jobs, li_part_postgres(), uri, &logger, NULL, &err));
+    MUST(li_function_add(jobs, "long", keep_pending, NULL, &err));
+    send_job();
+    send_job();
+    MUST(li_engine_start(jobs, 2, &err));
+    WAIT_UNTIL(two_pending[0] && two_pending[1]);
+}
+
+static void finish_two_jobs(void)
+{
+    MUST(li_respond(two_pending[0], "1", 1));
+    MUST(li_respond(two_pending[1], "1", 1));
+}
+
+static void (*const outages[])(void) = { freeze_server, refuse_worker };
+
+START_TEST(test_rel_65_an_engine_ends_during_an_outage_and_logs_the_results_that_it_has_not_stored)
+{
+    start_two_jobs();
+    outages[_i]();
+    finish_two_jobs();
+    WAIT_UNTIL(li_engine_shutdown(jobs, 2000, NULL, NULL) == LI_OK);
+    n_warnings = 0;
+    MUST(li_engine_free(jobs));
+    ck_assert_int_eq(n_warnings, 1);
+}
+END_TEST
+
+/* The keeper's thread is then in an attempt to connect, which would last for ten minutes. */
+START_TEST(test_rel_65_the_end_of_an_engine_interrupts_a_connection_attempt)
+{
+    PGconn *conn = PQconnectdb(pg_uri(&server, ""));
+
+    MUST(li_jobs_open(&jobs, li_part_postgres(), pg_uri(&server, "&ttl=1000&connect_timeout=600"), NULL, NULL, &err));
+    freeze_server();
+    PQclear(
+        PQexec(conn, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'lambdainvoke'"));
+    PQfinish(conn);
+    WAIT_UNTIL(li_engine_check(jobs, NULL) != LI_OK);
+    MUST(li_engine_shutdown(jobs, 0, NULL, &err));
+    MUST(li_engine_free(jobs));
+}
+END_TEST
+
+START_TEST(test_rel_65_a_slow_server_has_until_the_deadline_to_store_results)
+{
+    start_two_jobs();
+    pg_ask(&server, "CREATE FUNCTION lambdainvoke.slow() RETURNS trigger LANGUAGE plpgsql AS "
+                    "'BEGIN PERFORM pg_sleep(1.5); RETURN NULL; END'; "
+                    "CREATE TRIGGER slow AFTER DELETE ON lambdainvoke.event EXECUTE FUNCTION lambdainvoke.slow()");
+    finish_two_jobs();
+    MUST(li_engine_shutdown(jobs, 60000, NULL, &err));
+    ck_assert_str_eq(stored_counts(), "ended");
+    MUST(li_engine_free(jobs));
+    ck_assert_str_eq(pg_ask(&server, "SELECT count(*) FROM lambdainvoke.host WHERE NOT is_gone"), "0");
+}
+END_TEST
+
 static void set_up(void)
 {
     li_error_init(&err, sizeof err);
@@ -214,6 +339,10 @@ Suite *suite_postgres_shutdown(void)
     tcase_add_loop_test(c, test_rel_65_a_handler_that_ends_after_the_timeout_has_its_result_counted, 0,
                         sizeof late_ends / sizeof late_ends[0]);
     tcase_add_test(c, test_dur_4_the_event_of_an_execution_that_outlasts_the_deadline_keeps_its_start);
+    tcase_add_loop_test(c, test_rel_65_an_engine_ends_during_an_outage_and_logs_the_results_that_it_has_not_stored, 0,
+                        sizeof outages / sizeof outages[0]);
+    tcase_add_test(c, test_rel_65_the_end_of_an_engine_interrupts_a_connection_attempt);
+    tcase_add_test(c, test_rel_65_a_slow_server_has_until_the_deadline_to_store_results);
     suite_add_tcase(suite, c);
     return suite;
 }
