@@ -107,9 +107,12 @@ static li_status start_service(li_engine *engine, uint32_t n_workers, li_error *
 
 li_status li_engine_serve(li_engine *engine, uint32_t n_workers, uint64_t grace_ms, li_error *err)
 {
-    li_status status = lii_shutdown_check(engine, "li_engine_serve", err);
+    li_status status;
     lii_os_signal first;
 
+    if (!engine)
+        return lii_is_null(err, "engine");
+    status = lii_shutdown_check(engine, "li_engine_serve", err);
     if (status != LI_OK)
         return status;
     if (li_engine_is_stopping(engine)) /* it would wait for a signal, and start no job */

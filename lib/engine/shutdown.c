@@ -112,8 +112,6 @@ static li_status report_timeout(li_engine *engine, li_error *err)
 
 li_status lii_shutdown_check(li_engine *engine, const char *call, li_error *err)
 {
-    if (!engine)
-        return lii_is_null(err, "engine");
     if (lii_is_shut(engine))
         return lii_shut(engine, err);
     if (lii_inside(engine))
@@ -137,8 +135,11 @@ li_status lii_shutdown(li_engine *engine, uint64_t deadline_ms, int (*is_cut_sho
 
 li_status li_engine_shutdown(li_engine *engine, uint64_t deadline_ms, uint64_t *n_left, li_error *err)
 {
-    li_status status = lii_shutdown_check(engine, "li_engine_shutdown", err);
+    li_status status;
 
+    if (!engine)
+        return lii_is_null(err, "engine");
+    status = lii_shutdown_check(engine, "li_engine_shutdown", err);
     if (status != LI_OK)
         return status;
     status = lii_shutdown(engine, deadline_ms, NULL, NULL, err);

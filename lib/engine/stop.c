@@ -236,10 +236,11 @@ int lii_stop_awaits_results(li_engine *engine)
 void lii_stop_report_results(li_engine *engine)
 {
     uint64_t n = count_unstored_results(engine);
+    const char *who = n == 1 ? "it" : "they";
 
     if (n > 0)
         lii_log(engine->logger, LI_LOG_WARN, "queue: the results of %llu %s could not be stored, so %s may run again",
-                (unsigned long long)n, n == 1 ? "event" : "events", n == 1 ? "it" : "they");
+                (unsigned long long)n, n == 1 ? "event" : "events", who);
 }
 
 /* The process will probably exit next. Finished work must not be repeated, and unfinished work must not look like a

@@ -493,8 +493,9 @@ static void interrupt_a_child(void)
     pid_t child = fork();
     int ending;
 
-    while (child == 0)
-        pause();
+    if (child == 0)
+        for (;;)
+            pause();
     kill(child, SIGINT);
     waitpid(child, &ending, 0);
     ck_assert(WIFSIGNALED(ending) && WTERMSIG(ending) == SIGINT);
