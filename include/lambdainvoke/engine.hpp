@@ -371,6 +371,7 @@ class engine
         spec.id = { id.data(), id.size() };
         spec.function = { target.data(), target.size() };
         spec.options = { json.data(), json.size() };
+        spec.unique_key = internal::slice(options.unique_key_);
         spec.flags = options.is_kept_ ? 0 : uint32_t{ LI_TRIGGER_DECLARED };
         check(li_trigger_put(get(), &spec, nullptr, &detail), &detail);
     }

@@ -159,6 +159,13 @@ class schedule_options
         id_ = std::move(name);
         return *this;
     }
+    /* Gives the jobs a unique key. A run is then skipped, with a warning, while a job of the function with this key
+     * waits, runs or retries. Since 0.9. */
+    schedule_options &unique_key(std::string key)
+    {
+        unique_key_ = std::move(key);
+        return *this;
+    }
     /* Makes engine::prune leave the schedule alone. A customer's schedule needs this in a process that only sends, and
      * so never calls prune, start or run. */
     schedule_options &keep() noexcept
@@ -173,6 +180,7 @@ class schedule_options
     bool is_kept_ = false;
     std::optional<std::string> timezone_;
     std::optional<std::string> id_;
+    std::optional<std::string> unique_key_;
 };
 
 /* With PostgreSQL, waiting includes the events that other processes run, and may be a few seconds old. The other

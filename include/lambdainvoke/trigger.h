@@ -35,9 +35,11 @@ typedef struct li_trigger_spec {
     li_slice options;       /* JSON object; lambdainvoke-triggers(7) has the members of each kind */
     int32_t is_disabled;    /* 1: the trigger starts disabled */
     uint32_t flags;         /* 0, LI_TRIGGER_BY_FORM for li_trigger_add, or LI_TRIGGER_DECLARED for li_trigger_put */
+    li_slice unique_key;    /* of the events of a "schedule" (event.h). A run is skipped, with a warning, while an event of the
+                             * function with this key waits, runs or retries. {NULL, 0}: none. Since 0.9 */
 } li_trigger_spec;
 #define LI_TRIGGER_SPEC_INIT \
-    { sizeof(li_trigger_spec), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0, 0u }
+    { sizeof(li_trigger_spec), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0, 0u, { NULL, 0 } }
 LI_API li_status li_trigger_spec_init(li_trigger_spec *spec, size_t size);
 
 /* Add a trigger. A rate schedule first runs one period from now (TRG-150).
@@ -51,7 +53,7 @@ LI_API li_status li_trigger_spec_init(li_trigger_spec *spec, size_t size);
 LI_API li_status li_trigger_add(li_engine *engine, const li_trigger_spec *spec, li_trigger **trigger, li_error *err);
 
 /* Create or update a trigger so that it matches spec. A program calls this at each start. If no trigger has the ID, one is created. If spec
- * differs from the last one that was put, the trigger gets its kind, function, options and state. It keeps its creation time and counters, and
+ * differs from the last one that was put, the trigger gets its kind, function, options, key and state. It keeps its creation time and counters, and
  * its next firing if the schedule is unchanged. If spec is the same as the last one, even in a previous run, nothing changes, so later updates
  * and disabling remain in effect.
  *   spec     its id is required, and its flags must be 0 or LI_TRIGGER_DECLARED
@@ -60,7 +62,7 @@ LI_API li_status li_trigger_add(li_engine *engine, const li_trigger_spec *spec, 
  * Threads: any. Spec: TRG-1, TRG-163, REL-20. Since 0.2. */
 LI_API li_status li_trigger_put(li_engine *engine, const li_trigger_spec *spec, li_trigger **trigger, li_error *err);
 
-/* Change the options, the function or both of the trigger spec->id; members of spec that are {NULL, 0} stay. Its id, age and
+/* Change the options, the function or the key of the trigger spec->id; members of spec that are {NULL, 0} stay. Its id, age and
  * counts stay, and whether it is enabled. The kind cannot change, and flags are 0.
  * Errors: LI_E_NOT_FOUND trigger or function; LI_E_INVALID, LI_E_NOTSUP as li_trigger_add; LI_E_NOMEM. The trigger is as before then.
  * Threads: any. Spec: TRG-163. Since 0.1. */

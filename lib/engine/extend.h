@@ -129,10 +129,12 @@ int lii_inside_function(const li_engine *engine, const char *function, size_t le
 enum { LII_TURNS = 254 };                /* function_failures of such an event: it has no retries, and no age once it has begun */
 /* flags of an event that is submitted alone: such a one, with the id request_id and the limits of its type; of a call: the function runs, and begins no execution */
 enum { LII_INVOKE_TURNS = 1 << 16 };
-/* A flag of li_event_submit, only while the engine is observed: the event gets request_id as its ID. */
+/* A flag of li_event_submit: the event gets request_id as its ID. */
 enum { LII_INVOKE_EVENT_WITH_ID = 1 << 21 };
 /* An event with a key gets its client_context, which events do not otherwise use, as the tail LI_TAIL_ORIGIN. */
 enum { LII_INVOKE_REDRIVE = 1 << 22 };
+/* The run of a schedule may have both kinds of key. If its idempotency key is taken, on_accepted gets an ID that is all zero. */
+enum { LII_INVOKE_BOTH_KEYS = 1 << 23 };
 int lii_engine_is_observed(const li_engine *engine);     /* li_private_observer_set */
 typedef struct lii_turns {
     /* Somebody calls a durable function: done is told the end of the execution that begins, or after a quarter of an hour that there is

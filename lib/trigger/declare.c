@@ -194,6 +194,12 @@ static li_trigger *find_by_content(const trigger_declaration *d)
     return oldest;
 }
 
+/* An empty key is invalid, so it must not pass for none. */
+static int has_declared_key(const li_trigger *t, const li_trigger_spec *spec)
+{
+    return !t->unique_key.ptr == !spec->unique_key.ptr && lii_slice_equal(t->unique_key, spec->unique_key);
+}
+
 /* Updates that were made since an earlier run's declaration stay, as with functions. */
 static li_trigger *find_unchanged(const trigger_declaration *d)
 {
@@ -202,7 +208,7 @@ static li_trigger *find_unchanged(const trigger_declaration *d)
     if (d->group)
         return find_by_content(d);
     t = lii_trigger_find(d->registry, d->spec.id);
-    if (!t || t->declared != d->checksum)
+    if (!t || t->declared != d->checksum || !has_declared_key(t, &d->spec))
         return NULL;
     return t->is_restored || lii_trigger_is_as(t, d->kind, &d->spec) ? t : NULL;
 }
@@ -294,8 +300,7 @@ static void choose_trigger_id(trigger_declaration *d)
 
 static li_status make_declared(trigger_declaration *d, li_error *err)
 {
-    const li_trigger_spec *s = &d->spec;
-    li_status status = lii_trigger_make(d->registry->engine, d->kind, s->function, s->options, s->id, &d->trigger, err);
+    li_status status = lii_trigger_make_as(d->registry->engine, d->kind, &d->spec, &d->trigger, err);
 
     if (status != LI_OK)
         return status;

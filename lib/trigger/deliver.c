@@ -24,6 +24,7 @@ struct lii_trigger_delivery {
     uint32_t attempts;
     int32_t is_first;            /* its answer is the occasion's */
     int32_t is_told;             /* the occasion does not wait for it any more */
+    li_id own_id;                /* with a unique key: the ID that the event has if it is queued */
     lii_buf event;
     char *trace;                 /* of the handler that made the occurrence: tries from a timer go on with it (INV-261); NULL: none */
 };
@@ -596,9 +597,31 @@ static li_status status_of_queue(li_status status)
     return status == LI_E_DENIED ? LI_E_IO : status;
 }
 
+/* holder has the schedule's unique key. It is all zero if this run has been dealt with before, and then nothing is logged again. */
+static void skip_run(lii_trigger_delivery *d, const li_id *holder)
+{
+    static const li_id none;
+    li_trigger *t = d->trigger;
+    char id[LI_ID_TEXT_SIZE];
+
+    if (memcmp(holder, &none, sizeof none) != 0) {
+        li_id_format(holder, id);
+        lii_log(lii_engine_logger(t->engine), LI_LOG_WARN,
+                "%s: skipped a run of the schedule %s, because the job %s with its unique key has not ended", lii_trigger_label(t), t->id, id);
+        journal(d, NULL, "skipped");
+        lii_trigger_ended(t, "skipped");
+    }
+    delivery_free(d);
+}
+
 static void submitted(void *delivery, li_status status, const li_id *id)
 {
-    accepted(delivery, status_of_queue(status), id);
+    lii_trigger_delivery *d = delivery;
+
+    if (status == LI_OK && d->trigger->unique_key.ptr && memcmp(id, &d->own_id, sizeof *id) != 0)
+        skip_run(d, id);
+    else
+        accepted(d, status_of_queue(status), id);
 }
 
 static li_status submit_once(lii_trigger_delivery *d, const li_invoke_options *options)
@@ -635,6 +658,16 @@ static void announce_cause(const li_trigger *t, li_invoke_options *options)
     li_private_observer_note_cause(t->engine, &options->request_id, t->kind->name, t->source_arn, 0);
 }
 
+/* The event keeps its idempotency key, because its job may end, and free the unique key, before another engine sends the same run. */
+static void add_unique_key(lii_trigger_delivery *d, li_invoke_options *options)
+{
+    if (!(options->flags & LII_INVOKE_EVENT_WITH_ID))
+        lii_engine_new_id(d->trigger->engine, &options->request_id);
+    options->flags |= (uint32_t)LII_INVOKE_EVENT_WITH_ID | (uint32_t)LII_INVOKE_BOTH_KEYS;
+    options->unique_key = d->trigger->unique_key;
+    d->own_id = options->request_id;
+}
+
 static void start(lii_trigger_delivery *d)
 {
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
@@ -660,6 +693,8 @@ static void start(lii_trigger_delivery *d)
         options.tenant = lii_piece(tenant.data, tenant.len);
     if (status == LI_OK && needs_early_id(t))
         announce_cause(t, &options);
+    if (t->unique_key.ptr)
+        add_unique_key(d, &options);
     if (status == LI_OK && t->type == LI_EVENT)
         status = submit_event(d, &options);
     else if (status == LI_OK)

@@ -25,7 +25,7 @@ static li_status make_checked(li_engine *engine, const lii_trigger_kind *kind, c
                               li_trigger **out, li_error *err)
 {
     li_trigger *t;
-    li_status status = lii_trigger_make(engine, kind, spec->function, spec->options, spec->id, &t, err);
+    li_status status = lii_trigger_make_as(engine, kind, spec, &t, err);
 
     if (status != LI_OK)
         return status;

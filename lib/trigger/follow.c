@@ -22,6 +22,8 @@ static int is_same_trigger(const li_trigger *a, const li_trigger *b)
 {
     if (a->kind != b->kind || a->is_enabled != b->is_enabled || a->declared != b->declared)
         return 0;
+    if (!lii_slice_equal(a->unique_key, b->unique_key))
+        return 0;
     return lii_slice_equal(a->function, b->function) && lii_slice_equal(a->options, b->options);
 }
 

@@ -269,6 +269,37 @@ li_status lii_trigger_make(li_engine *engine, const lii_trigger_kind *kind, li_s
     return status;
 }
 
+static li_status check_unique_key(const lii_trigger_kind *kind, li_slice key, li_error *err)
+{
+    if (kind != &lii_schedule_kind)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, "unique_key",
+                         "only a trigger of the kind schedule can have a unique key, but this one is of the kind %s", kind->name);
+    if (key.len < 1 || key.len > LI_IDEMPOTENCY_KEY_MAX)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_IDEMPOTENCY_KEY, "unique_key", "a unique key must have 1 to %d bytes, but has %zu",
+                         LI_IDEMPOTENCY_KEY_MAX, key.len);
+    return LI_OK;
+}
+
+li_status lii_trigger_make_as(li_engine *engine, const lii_trigger_kind *kind, const li_trigger_spec *spec, li_trigger **out, li_error *err)
+{
+    li_slice key = spec->unique_key;
+    li_status status = key.ptr ? check_unique_key(kind, key, err) : LI_OK;
+    li_trigger *t = NULL;
+
+    if (status == LI_OK)
+        status = lii_trigger_make(engine, kind, spec->function, spec->options, spec->id, &t, err);
+    if (status != LI_OK)
+        return status;
+    if (key.ptr)
+        t->unique_key = lii_piece(lii_copy_text(lii_engine_allocator(engine), key.ptr, key.len), key.len);
+    if (key.ptr && !t->unique_key.ptr) {
+        lii_trigger_release(t);
+        return lii_no_memory(err, "a trigger");
+    }
+    *out = t;
+    return LI_OK;
+}
+
 void *lii_state_new(li_trigger *t, size_t size, li_error *err)
 {
     t->state = lii_zalloc(lii_engine_allocator(t->engine), size);

@@ -412,6 +412,7 @@ void lii_trigger_release(li_trigger *t)
         return;
     if (t->state && t->kind->code && t->kind->code->finish)
         t->kind->code->finish(t);
+    lii_free(lii_engine_allocator(t->engine), (void *)(uintptr_t)t->unique_key.ptr);
     lii_free(lii_engine_allocator(t->engine), t);
 }
 

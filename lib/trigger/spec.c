@@ -61,6 +61,7 @@ li_status lii_trigger_spec_read(li_engine *engine, const li_trigger_spec *given,
     s->function = lii_measured(s->function);
     s->id = lii_measured(s->id);
     s->options = lii_measured(s->options);
+    s->unique_key = lii_measured(s->unique_key);
     if (s->flags & ~flags)
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, "flags",
                          "the only valid flags are LI_TRIGGER_BY_FORM for li_trigger_add, and LI_TRIGGER_DECLARED for li_trigger_put");

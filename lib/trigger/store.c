@@ -1,5 +1,6 @@
 /* store.c - triggers in the store of settings: a row each, written before a change is seen, read when they are first asked
  * for. A row that cannot be read stays where it is. */
+#include "base/base64.h"
 #include "trigger/firing.h"
 #include "trigger/swap.h"
 
@@ -16,6 +17,29 @@ static li_store_change change_of(const li_trigger *t)
 }
 
 static const char *const origin_names[] = { [LII_ORIGIN_OTHER] = "other", [LII_ORIGIN_NUMBERED] = "numbered", [LII_ORIGIN_NAMED] = "named" };
+
+/* A key may have any bytes. It is no option, because releases before 0.9 drop a row with an unknown one. */
+static void write_unique_key(lii_json_writer *w, li_slice key)
+{
+    lii_json_key(w, "unique_key_base64");
+    lii_buf_add_byte(w->out, '"');
+    lii_base64(w->out, key.ptr, key.len);
+    lii_buf_add_byte(w->out, '"');
+    w->needs_comma = 1;
+}
+
+enum { KEY_DIGITS_MAX = (LI_IDEMPOTENCY_KEY_MAX + 2) / 3 * 4 };
+
+/* A damaged key counts as none, so that the schedule still runs. */
+static li_slice read_unique_key(lii_json_value row, char bytes[KEY_DIGITS_MAX])
+{
+    lii_json_value digits = lii_json_get(row, "unique_key_base64", LI_Z);
+    size_t len = 0;
+
+    if (digits.type == LII_JSON_STRING && digits.len - 2 <= KEY_DIGITS_MAX)
+        len = lii_base64_read(digits.ptr + 1, digits.len - 2, bytes);
+    return len > 0 && len <= LI_IDEMPOTENCY_KEY_MAX ? lii_piece(bytes, len) : lii_piece(NULL, 0);
+}
 
 static void write_row_as(const li_trigger *t, int is_enabled, lii_origin origin, uint64_t stored_ms, lii_buf *row)
 {
@@ -38,6 +62,8 @@ static void write_row_as(const li_trigger *t, int is_enabled, lii_origin origin,
         lii_json_key(&w, "adopted");
         lii_json_bool(&w, 1);
     }
+    if (t->unique_key.ptr)
+        write_unique_key(&w, t->unique_key);
     lii_json_key(&w, "options");
     lii_json_raw(&w, t->options.ptr, t->options.len);
     lii_json_close(&w, '}');
@@ -191,7 +217,8 @@ static li_status read_row(li_engine *engine, li_slice key, lii_json_value row, l
     lii_json_value function = lii_json_get(row, "function", LI_Z), options = lii_json_get(row, "options", LI_Z);
     lii_json_value kind = lii_json_get(row, "kind", LI_Z);
     const lii_trigger_kind *k = NULL;
-    char name[300], kind_name[40];
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+    char name[300], kind_name[40], unique_key[KEY_DIGITS_MAX];
     size_t len = lii_json_text(function, name, sizeof name), kind_len = lii_json_text(kind, kind_name, sizeof kind_name);
     int64_t sequence = 0, created = 0, declared = 0, stored = 0;
     li_status status = LI_E_INVALID;
@@ -202,7 +229,11 @@ static li_status read_row(li_engine *engine, li_slice key, lii_json_value row, l
         lii_json_i64(lii_json_get(row, "created_ms", LI_Z), &created) != 0 ||
         lii_kind_find(engine, lii_slice(kind_name, kind_len), &k, NULL) != LI_OK)
         return status;
-    status = lii_trigger_make(engine, k, lii_slice(name, len), lii_piece(options.ptr, options.len), key, &t, NULL);
+    spec.id = key;
+    spec.function = lii_slice(name, len);
+    spec.options = lii_piece(options.ptr, options.len);
+    spec.unique_key = read_unique_key(row, unique_key);
+    status = lii_trigger_make_as(engine, k, &spec, &t, NULL);
     if (status != LI_OK)
         return status;
     if (len == 0 && !t->is_direct) {

@@ -161,7 +161,7 @@ static li_status have(lii_triggers *r, li_trigger *old, const lii_trigger_kind *
                       li_trigger **out, li_error *err)
 {
     li_trigger *t;
-    li_status status = lii_trigger_make(r->engine, kind, s->function, s->options, s->id, &t, err);
+    li_status status = lii_trigger_make_as(r->engine, kind, s, &t, err);
 
     if (status != LI_OK)
         return status;
@@ -181,6 +181,7 @@ static li_status have(lii_triggers *r, li_trigger *old, const lii_trigger_kind *
     return status;
 }
 
+/* The unique key is left out, so that releases before 0.9 find their declaration unchanged, and do not write the row without it. */
 uint32_t lii_trigger_declared(const lii_trigger_kind *kind, const li_trigger_spec *s)
 {
     return lii_crc32(s->options.ptr, s->options.len) + 3 * lii_crc32(s->function.ptr, s->function.len) +
@@ -189,7 +190,7 @@ uint32_t lii_trigger_declared(const lii_trigger_kind *kind, const li_trigger_spe
 
 int lii_trigger_is_as(const li_trigger *t, const lii_trigger_kind *kind, const li_trigger_spec *s)
 {
-    if (t->kind != kind || t->is_enabled != !s->is_disabled)
+    if (t->kind != kind || t->is_enabled != !s->is_disabled || !lii_slice_equal(t->unique_key, s->unique_key))
         return 0;
     return lii_slice_equal(t->function, s->function) && lii_slice_equal(t->options, s->options);
 }
@@ -251,6 +252,7 @@ li_status li_trigger_update(li_engine *engine, const li_trigger_spec *spec, li_e
         s.id = lii_slice(old->id, LI_Z);
         s.function = s.function.ptr ? s.function : old->function;
         s.options = s.options.ptr ? s.options : old->options;
+        s.unique_key = s.unique_key.ptr ? s.unique_key : old->unique_key;
         s.is_disabled = !old->is_enabled;    /* nobody else changes it now */
         status = have(r, old, old->kind, &s, old->declared, &t, err);
     }

@@ -116,6 +116,7 @@ struct li_trigger {
     void (*redrive)(li_trigger *t, const lii_occurrence *o, li_slice event);
     li_slice function;           /* as given */
     li_slice options;            /* as given */
+    li_slice unique_key;         /* of a schedule's events; an allocation of its own, or {NULL, 0} */
     lii_value *values;           /* by the place of the field in kind->fields */
     char id[104];
     char source_arn[1100];
@@ -372,6 +373,8 @@ li_status lii_trigger_read(li_engine *engine, li_slice key, li_slice value, li_t
 /* A trigger with its options read and its kind's state; not in the registry. */
 li_status lii_trigger_make(li_engine *engine, const lii_trigger_kind *kind, li_slice function, li_slice options,
                            li_slice id, li_trigger **out, li_error *err);
+/* The same for a spec, with its unique key. */
+li_status lii_trigger_make_as(li_engine *engine, const lii_trigger_kind *kind, const li_trigger_spec *spec, li_trigger **out, li_error *err);
 /* A zeroed state for kind->code->prepare; NULL: the error says no memory. */
 void *lii_state_new(li_trigger *t, size_t size, li_error *err);
 int lii_matches(const li_trigger *t, const lii_occurrence *o);

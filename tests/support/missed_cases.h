@@ -7,6 +7,8 @@
 #define HOURLY "{\"expression\":\"rate(1 hour)\""
 #define HOURLY_ONE HOURLY ",\"missed\":\"one\"}"
 
+static li_slice schedule_key; /* the unique key that put_schedule gives */
+
 static void put_schedule(const char *options)
 {
     li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
@@ -14,6 +16,7 @@ static void put_schedule(const char *options)
     spec.kind = li_z("schedule");
     spec.id = spec.function = li_z("job");
     spec.options = li_z(options);
+    spec.unique_key = schedule_key;
     ck_assert_msg(li_trigger_put(rig.w.engine, &spec, NULL, &rig.err) == LI_OK, "%s", rig.err.text);
 }
 
@@ -124,8 +127,65 @@ START_TEST(test_a_schedule_waits_for_the_correction_of_a_boot_in_1970)
 }
 END_TEST
 
+/* Lets the schedule of the paused function come due twice, with a restart before each time. */
+static void queue_two_runs(int64_t first_hour)
+{
+    ck_assert_int_eq(li_function_pause(rig.w.engine, "job", LI_Z, NULL), LI_OK);
+    for (int64_t hour = first_hour; hour < first_hour + 2; hour++) {
+        rig_close();
+        set_date(TODAY_MS + hour * HOUR_MS + 20 * MINUTE_MS);
+        rig_open();
+        run_what_is_due();
+    }
+    ck_assert_int_eq(li_function_resume(rig.w.engine, "job", LI_Z, NULL), LI_OK);
+}
+
+START_TEST(test_a_stored_unique_key_skips_runs_until_a_put_removes_it)
+{
+    li_trigger_spec update = LI_TRIGGER_SPEC_INIT;
+
+    rig_open();
+    put_schedule(HOURLY_ONE);
+    schedule_key = (li_slice){ "\xff\0\"", 3 };
+    put_schedule(HOURLY_ONE);
+    update.id = li_z("job");
+    update.options = li_z(HOURLY_ONE " ");
+    ck_assert_int_eq(li_trigger_update(rig.w.engine, &update, NULL), LI_OK);
+    queue_two_runs(1);
+    await_runs(1);
+    check_contains(rig.event, "2027-01-01T01:00:");
+    restart_at(2 * HOUR_MS + 40 * MINUTE_MS, HOURLY_ONE); /* the skipped run was not missed */
+    await_runs(1);
+    restart_at(3 * HOUR_MS + 20 * MINUTE_MS, HOURLY_ONE);
+    await_runs(2);
+    schedule_key = (li_slice){ NULL, 0 };
+    put_schedule(HOURLY_ONE);
+    queue_two_runs(4);
+    await_runs(4);
+}
+END_TEST
+
+/* This is the state after a kill between the end of a quick job and the write of the schedule's last run. */
+START_TEST(test_a_run_with_a_unique_key_is_not_repeated_after_its_job_has_ended)
+{
+    const li_store_change last_run = { .table = { "last-run", 8 }, .key = { "job", 3 }, .is_removal = 1 };
+
+    schedule_key = li_z("k");
+    rig_open();
+    put_schedule(HOURLY_ONE);
+    restart_at(HOUR_MS + 20 * MINUTE_MS, HOURLY_ONE);
+    await_runs(1);
+    ck_assert_int_eq(li_settings_write(rig.w.engine, &last_run, 1, NULL), LI_OK);
+    rig_close();
+    rig_open();
+    await_runs(1);
+}
+END_TEST
+
 static void add_missed_cases(TCase *tcase)
 {
+    tcase_add_test(tcase, test_a_stored_unique_key_skips_runs_until_a_put_removes_it);
+    tcase_add_test(tcase, test_a_run_with_a_unique_key_is_not_repeated_after_its_job_has_ended);
     tcase_add_test(tcase, test_the_missed_runs_of_a_restart_are_replaced_by_one);
     tcase_add_test(tcase, test_a_restart_skips_only_the_runs_that_are_over_a_minute_late);
     tcase_add_loop_test(tcase, test_the_setting_missed_once_is_the_default_of_the_option, 0, 2);

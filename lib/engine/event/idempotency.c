@@ -137,7 +137,7 @@ li_status lii_key_check(const li_engine *engine, const li_invoke_options *o, li_
                          o->unique_key.ptr ? "a unique" : "an idempotency", LI_IDEMPOTENCY_KEY_MAX, len);
     if (!o->unique_key.ptr)
         return LI_OK;
-    if (o->idempotency_key.ptr)
+    if (o->idempotency_key.ptr && !(o->flags & LII_INVOKE_BOTH_KEYS))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_IDEMPOTENCY_KEY, member, "set either unique_key or idempotency_key, but not both");
     if ((caps & (LI_QUEUE_DURABLE | LI_QUEUE_SHARED)) && !(caps & LI_QUEUE_UNIQUE_KEYS))
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_BACKEND_METHOD, member,
@@ -363,6 +363,24 @@ static int takes_over_locked(li_engine *engine, const li_queue_event *event, con
     return known->is_unique && lii_is_cancelled_locked(engine, &known->id);
 }
 
+/* An event with both keys claims only the unique one. The queue stores the other, and reports it after a restart. */
+static int repeats_stored_run(li_engine *engine, const li_queue_event *event)
+{
+    const li_event_header *header = &event->header;
+    li_slice key = lii_tail_find(event->tail, header->tail_len, LI_TAIL_IDEMPOTENCY_KEY);
+    char text[sizeof header->lane + LI_IDEMPOTENCY_KEY_MAX];
+    int is_known;
+
+    if (key.len == 0 || key.len > LI_IDEMPOTENCY_KEY_MAX)
+        return 0;
+    memcpy(text, &header->lane, sizeof header->lane);
+    memcpy(text + sizeof header->lane, key.ptr, key.len);
+    pthread_mutex_lock(&engine->lock);
+    is_known = lii_table_get(&engine->locked.keys.table, text, sizeof header->lane + key.len) != NULL;
+    pthread_mutex_unlock(&engine->lock);
+    return is_known;
+}
+
 li_status lii_key_claim(li_engine *engine, const li_queue_event *event, size_t place, li_id *id, lii_key **claims, int *is_known, li_error *err)
 {
     const li_event_header *header = &event->header;
@@ -374,6 +392,11 @@ li_status lii_key_claim(li_engine *engine, const li_queue_event *event, size_t p
     *is_known = 0;
     if (key.len == 0)
         return LI_OK;
+    if (unique.len > 0 && repeats_stored_run(engine, event)) {
+        *is_known = 1;
+        memset(id, 0, sizeof *id);
+        return LI_OK;
+    }
     mine = key_new(engine, header->lane, key, id, header->accepted_ms);
     if (!mine)
         return lii_no_memory(err, "an event's key");

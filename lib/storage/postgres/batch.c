@@ -15,7 +15,8 @@ enum {
     OF_SETTINGS = 37,
     OF_APPEND = 42,
     OF_UNIQUE = 47,
-    OF_FAILURES = 58
+    OF_RUN_KEYS = 58,
+    OF_FAILURES = 59
 };
 
 static int has_unique_key(const li_event_header *header, const char *tail)
@@ -230,6 +231,31 @@ static li_status add_keyed_puts(lii_pg *q, lii_pg_batch *b)
     return status;
 }
 
+/* The run of a schedule has an idempotency key besides its unique key. If there is such an event, the last call becomes
+ * LII_PG_PUT_RUNS. */
+static li_status add_run_keys(lii_pg *q, lii_pg_batch *b)
+{
+    lii_buf *keys = &q->batch.arrays[OF_RUN_KEYS];
+    int has_run = 0;
+
+    lii_pg_arrays_begin(keys, "b");
+    for (lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_PUT); r; r = lii_pg_next_of(r->next, LII_PG_A_PUT))
+        for (size_t i = 0; i < r->n; i++) {
+            const li_queue_event *e = &r->events[i];
+            li_slice key = lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_IDEMPOTENCY_KEY);
+
+            if (!has_unique_key(&e->header, e->tail))
+                continue;
+            lii_pg_array_add(keys, key.len > 0 ? key.ptr : "", key.len);
+            if (key.len > 0)
+                has_run = 1;
+        }
+    if (!has_run)
+        return LI_OK;
+    b->calls[b->n_calls - 1].sql = LII_PG_PUT_RUNS;
+    return end_call(q, b, OF_RUN_KEYS, 1);
+}
+
 static li_status add_unique_puts(lii_pg *q, lii_pg_batch *b)
 {
     put_summary summary;
@@ -239,7 +265,7 @@ static li_status add_unique_puts(lii_pg *q, lii_pg_batch *b)
         return status;
     b->uniques = (int)b->n_calls - 1;
     ask_for_keys(&b->known_uniques, LII_PG_KNOWN_UNIQUE, summary.arrays);
-    return status;
+    return status == LI_OK ? add_run_keys(q, b) : status;
 }
 
 /* Another session may have locked a key. The lock timeout applies only to the statements that insert keys. */

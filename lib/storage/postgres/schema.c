@@ -118,6 +118,22 @@ static const char *const texts[LII_PG_N_SQL] = {
         "SELECT e.lane, e.key, e.id, o.id, 0::bigint FROM unnest($1::bigint[], $2::uuid[], $3::bytea[]) AS e (lane, id, key), "
         "LATERAL (SELECT id FROM @.event WHERE unique_key = e.key AND lane + 0 = e.lane OFFSET 0) AS o WHERE o.id <> e.id "
         "ORDER BY 3",
+    /* LII_PG_PUT_UNIQUE for events that may also have an idempotency key ($12, or empty). That key is stored even if the
+     * unique key is taken, so one host decides about each run of a schedule. The others get a holder that is all zero. */
+    [LII_PG_PUT_RUNS] =
+        "WITH e AS MATERIALIZED (SELECT * FROM unnest($1::bigint[], $2::uuid[], $3::bigint[], $4::bigint[], $5::bigint[], "
+        "$6::bigint[], $7::bigint[], $8::bigint[], $9::bytea[], $10::bytea[], $11::bytea[], $12::bytea[]) "
+        "AS e (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail, key, run)), "
+        "k AS (INSERT INTO @.idempotency SELECT lane, run, id, accepted FROM e WHERE run <> '' ORDER BY lane, run "
+        "ON CONFLICT (lane, key) DO NOTHING RETURNING id), "
+        "repeated AS (SELECT lane, key, id FROM e WHERE run <> '' AND id NOT IN (SELECT id FROM k)), "
+        "a AS (SELECT array_agg(lane) AS lane, array_agg(id) AS id, array_agg(accepted) AS accepted, array_agg(due) AS due, "
+        "array_agg(starts) AS starts, array_agg(failures) AS failures, array_agg(throttles) AS throttles, array_agg(sum) AS sum, "
+        "array_agg(payload) AS payload, array_agg(tail) AS tail, array_agg(key) AS key FROM e "
+        "WHERE id NOT IN (SELECT id FROM repeated)) "
+        "SELECT p.*, 0::bigint FROM a, @.put_unique(a.lane, a.id, a.accepted, a.due, a.starts, a.failures, a.throttles, a.sum, "
+        "a.payload, a.tail, a.key) AS p "
+        "UNION ALL SELECT lane, key, id, '00000000-0000-0000-0000-000000000000'::uuid, 0::bigint FROM repeated ORDER BY 3",
     [LII_PG_RESOLVE] =
         "UPDATE @.event e SET outcome = r.outcome, record = r.record "
         "FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::bytea[]) AS r (key, lease, outcome, record) "

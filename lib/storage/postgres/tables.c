@@ -530,6 +530,7 @@ static int version_needed_by(int statement)
 {
     switch (statement) {
     case LII_PG_PUT_UNIQUE:
+    case LII_PG_PUT_RUNS:
     case LII_PG_KNOWN_UNIQUE:
     case LII_PG_FIND_UNIQUE:
         return LII_PG_HAS_UNIQUE;

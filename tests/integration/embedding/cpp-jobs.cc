@@ -200,6 +200,21 @@ static void a_pause_and_a_limit_hold_jobs_back()
     expect_error("call pause", [&] { jobs.limit("mail", 0); });
 }
 
+static void a_schedule_with_a_unique_key_skips_runs_while_its_job_waits()
+{
+    auto jobs = lambdainvoke::test_jobs();
+    jobs.function("report", [](std::string_view) {});
+    jobs.schedule("report", "rate(1 hour)", lambdainvoke::schedule_options().unique_key("report"));
+    jobs.pause("report");
+    jobs.advance(5h);
+    assert(jobs.counts("report").waiting == 1);
+    jobs.resume("report");
+    jobs.advance(150min);
+    assert(jobs.counts("report").succeeded == 3);
+    expect_error("unique key",
+                 [&] { jobs.schedule("report", "rate(1 hour)", lambdainvoke::schedule_options().unique_key("")); });
+}
+
 static void a_schedule_sends_its_payload_until_it_is_removed()
 {
     auto jobs = lambdainvoke::test_jobs();
@@ -333,6 +348,7 @@ try {
     duplicates_are_reported_and_batches_are_whole();
     a_pause_and_a_limit_hold_jobs_back();
     a_schedule_sends_its_payload_until_it_is_removed();
+    a_schedule_with_a_unique_key_skips_runs_while_its_job_waits();
     failed_jobs_are_visited_one_at_a_time();
     a_handler_sees_that_the_engine_is_stopping();
     jobs_are_counted_listed_and_hastened();

@@ -59,11 +59,14 @@ START_TEST(test_a_step_moves_many_dates_in_a_few_statements_and_no_other_row)
 }
 END_TEST
 
-/* Without the stored time, only the idempotency key is left, as when both engines read before either has written. */
+/* Without the stored time, only the idempotency key is left, as when both engines read before either has written.
+ * A unique key does not help, because the job has ended. */
 START_TEST(test_two_engines_make_up_for_a_missed_run_once)
 {
     li_engine *first;
 
+    if (_i == 2)
+        schedule_key = li_z("k");
     rig_open();
     put_schedule(HOURLY_ONE);
     restart_at(5 * HOUR_MS + 20 * MINUTE_MS, HOURLY_ONE);
@@ -72,7 +75,7 @@ START_TEST(test_two_engines_make_up_for_a_missed_run_once)
     put_schedule(HOURLY_ONE);
     await_runs(1);
     rig_close();
-    if (_i == 1)
+    if (_i > 0)
         pg_ask(&server, "DELETE FROM lambdainvoke.setting WHERE tab = 'last-run'");
     rig.w.engine = first;
     await_runs(1);
@@ -118,7 +121,7 @@ Suite *suite_postgres_steps(void)
     add_step_restart_cases(tcase);
     add_missed_cases(tcase);
     tcase_add_test(tcase, test_a_step_moves_many_dates_in_a_few_statements_and_no_other_row);
-    tcase_add_loop_test(tcase, test_two_engines_make_up_for_a_missed_run_once, 0, 2);
+    tcase_add_loop_test(tcase, test_two_engines_make_up_for_a_missed_run_once, 0, 3);
     tcase_add_test(tcase, test_a_late_engine_does_not_repeat_the_run_of_another);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -71,6 +71,29 @@ START_TEST(test_a_prune_does_not_declare_what_another_process_has_kept)
 }
 END_TEST
 
+START_TEST(test_a_schedule_follows_the_unique_key_of_another_process_and_logs_skipped_runs)
+{
+    li_engine *other = open_process();
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+
+    restart();
+    put_schedule("job", "hourly", "rate(1 hour)");
+    MUST(li_function_pause(APP, "job", LI_Z, &rig.err));
+    spec.id = li_z("hourly");
+    spec.unique_key = li_z("k");
+    MUST(li_trigger_update(other, &spec, &rig.err));
+    MUST(li_engine_free(other));
+    MUST(li_settings_refresh(APP, &rig.err));
+    for (int hour = 0; hour < 2; hour++) {
+        check_lacks(watched.log, "skipped");
+        step_clock(HOUR_MS);
+        run_what_is_due();
+    }
+    check_contains(watched.log, "job: skipped a run of the schedule hourly, because the job ");
+    ck_assert_str_eq(pg_ask(&server, "SELECT count(*) FROM lambdainvoke.event"), "1");
+}
+END_TEST
+
 START_TEST(test_a_replica_that_refreshes_by_hand_finds_the_stored_trigger)
 {
     li_engine *replica = open_process();
@@ -432,6 +455,7 @@ Suite *suite_postgres_wiring(void)
     tcase_set_timeout(tcase, 240);
     tcase_add_test(tcase, test_an_edited_program_equals_a_new_one);
     tcase_add_test(tcase, test_a_prune_does_not_declare_what_another_process_has_kept);
+    tcase_add_test(tcase, test_a_schedule_follows_the_unique_key_of_another_process_and_logs_skipped_runs);
     tcase_add_test(tcase, test_a_replica_that_refreshes_by_hand_finds_the_stored_trigger);
     tcase_add_test(tcase, test_a_running_process_loses_no_event_during_a_rollout);
     tcase_add_test(tcase, test_processes_that_start_together_store_their_wiring_once);
