@@ -48,6 +48,13 @@ template <class Receiver> void deliver(Receiver &receiver, std::string_view body
     }
 }
 
+inline li_status refuse_record(const li_record *sent, li_status status, const char *why) noexcept
+{
+    if (sent->error)
+        std::snprintf(sent->error, sent->error_size, "%s", why);
+    return status;
+}
+
 template <class Receiver>
 li_status receive(void *self, const li_record *sent, li_destination_done done, void *user, li_error *)
 {
@@ -57,12 +64,12 @@ li_status receive(void *self, const li_record *sent, li_destination_done done, v
     } catch (abi::__forced_unwind &) {
         throw;
 #endif
+    } catch (const no_retry &failure) {
+        return refuse_record(sent, LI_E_INVALID, failure.what());
     } catch (const std::exception &failure) {
-        if (sent->error)
-            std::snprintf(sent->error, sent->error_size, "%s", failure.what());
-        return LI_E_BUSY; /* which is retryable */
+        return refuse_record(sent, LI_E_BUSY, failure.what()); /* which is retryable */
     } catch (...) {
-        return LI_E_BUSY;
+        return refuse_record(sent, LI_E_BUSY, "the destination has thrown something that is no std::exception");
     }
     done(user, LI_OK);
     return LI_OK;

@@ -415,8 +415,8 @@ class engine
     }
 
     /* Registers a callable that takes an invocation record as JSON, under a name for on_success and on_failure. If it
-     * throws or returns false, the record is sent again: for ten days with the job defaults, and otherwise twice. It
-     * must not call the engine. */
+     * throws or returns false, the record is sent again: for ten days with the job defaults, and otherwise twice.
+     * Throwing no_retry discards the record instead. The callable must not call the engine. */
     template <class Receiver> void destination(std::string_view name, Receiver receiver)
     {
         internal::add_destination(get(), name, std::move(receiver));

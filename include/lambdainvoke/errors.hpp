@@ -95,7 +95,7 @@ class retry_after : public std::runtime_error
     std::chrono::milliseconds delay_;
 };
 
-/* A handler throws this to fail for good (li_invocation_no_retry). */
+/* A handler throws this to fail for good (li_invocation_no_retry), and a destination to discard a record. */
 class no_retry : public std::runtime_error
 {
   public:

@@ -582,4 +582,7 @@ LI_API void li_private_runtimes_check_responses(struct li_runtimes *runtimes, st
 /* The API knows the requests of a function by its AWS_SDK_UA_APP_ID: this, and the CRC-32 of its ARN as %08x. */
 #define LII_APP_ID "lambdainvoke-"
 
+/* In the text of li_engine_check_backends, the callback's own words follow these. The API's health route leaves them out. */
+#define LII_CALLBACK_REFUSED "the callback has refused a record"
+
 #endif

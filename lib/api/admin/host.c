@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "api/request.h"
+#include "base/private.h"
 #include "base/time.h"
 
 static void reply_unhealthy(lii_request *request, int code, const char *status, const char *reason)
@@ -19,6 +20,16 @@ static void reply_unhealthy(lii_request *request, int code, const char *status, 
     lii_reply(request, code);
 }
 
+/* Anybody may ask for the health, and the words of a callback may quote a record. */
+static const char *without_callback_text(char *reason)
+{
+    char *found = strstr(reason, LII_CALLBACK_REFUSED);
+
+    if (found)
+        found[strlen(LII_CALLBACK_REFUSED)] = '\0';
+    return reason;
+}
+
 /* A server that still accepts events responds with 200, even while a backend has an outage. Otherwise one failing destination would
  * make a load balancer remove all servers. */
 static void get_health(lii_request *request)
@@ -28,7 +39,7 @@ static void get_health(lii_request *request)
     if (li_engine_check(request->engine, &err) != LI_OK) {
         reply_unhealthy(request, 503, "failing", err.text);
     } else if (li_engine_check_backends(request->engine, &err) != LI_OK) {
-        reply_unhealthy(request, 200, "degraded", err.text);
+        reply_unhealthy(request, 200, "degraded", without_callback_text(err.text));
     } else {
         lii_buf_addf(&request->out, "{\"status\":\"ok\",\"version\":\"%s\"}", li_version());
         lii_reply(request, 200);

@@ -1,9 +1,12 @@
 /* outage.c - logs the outages of backends, and lists them for the health checks. outage.h has the rules. */
 #include "engine/base/outage.h"
 
+#include <stdio.h>
+
 #include "base/buf.h"
 #include "base/cold.h"
 #include "base/invariant.h"
+#include "base/private.h"
 #include "engine/base/timers.h"
 
 enum { WAIT_MAX_MS = 8000, FULL_GAP_MS = 2 * LII_OUTAGE_MS };
@@ -128,6 +131,7 @@ static void add_failure_locked(lii_outage *o, lii_method method, const lii_failu
         o->is_logged = 1;
     state->status = failure->status;
     state->cause = failure->cause;
+    snprintf(o->callback_text, sizeof o->callback_text, "%s", failure->is_of_callback ? failure->detail : "");
 }
 
 static const char *cause_or_status(const char *cause, li_status status)
@@ -357,6 +361,9 @@ static li_status describe_failure_locked(const lii_outage *o, lii_method method,
 {
     const lii_method_state *state = &o->methods[method];
 
+    if (o->callback_text[0])
+        return lii_error(err, LI_E_IO, LI_DETAIL_NONE, subject_of(o), "%s: %s failed: " LII_CALLBACK_REFUSED ": %s",
+                         o->kind, method_names[method], o->callback_text);
     if (method == LII_METHOD_STATE && o != &o->engine->outages.queue)
         return lii_error(err, LI_E_IO, LI_DETAIL_NONE, subject_of(o), "%s: %s (%s); the log has the details", o->kind,
                          state->cause ? state->cause : "reading failed", li_strerror(state->status));

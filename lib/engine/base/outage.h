@@ -80,6 +80,7 @@ typedef struct lii_outage {
     uint64_t since_ms;
     uint64_t quiet_until_ms; /* no warning until then, so that a flapping backend does not fill the log */
     lii_method_state methods[LII_N_METHODS];
+    char callback_text[160]; /* of the last failure; see lii_failure */
 } lii_outage;
 
 typedef struct lii_failure {
@@ -87,6 +88,7 @@ typedef struct lii_failure {
     int is_logged;      /* the caller logs it */
     const char *cause;  /* static, and without names, because a server shows it to anybody; NULL: that of the status */
     const char *detail; /* for the log only; may be NULL */
+    int is_of_callback; /* detail comes from the program's own callback, so the program's check shows it too */
     uint64_t
         again_ms; /* the wait before the next attempt, if it is long. UINT64_MAX: only a success ends the failure */
 } lii_failure;

@@ -168,9 +168,10 @@ const char *lii_sending_why(const lii_sending *s)
 
 /* With delivery.queued, undelivered.c logs the outage of a record's destination, or the record's owner logs its loss. The
  * next attempt may be hours away, and the health check shows the failure until then. */
-static void note_put(lii_target_entry *entry, li_status status, uint32_t n_attempts)
+static void note_put(lii_target_entry *entry, li_status status, uint32_t n_attempts, const char *error)
 {
     const li_engine *engine = entry->outage.engine;
+    int is_callback = (entry->ops.caps & LI_DESTINATION_CALLBACK) != 0;
     lii_failure failure = { .status = status };
 
     if (!lii_is_outage(status)) {
@@ -180,8 +181,12 @@ static void note_put(lii_target_entry *entry, li_status status, uint32_t n_attem
     failure.is_logged = n_attempts > 0 && (lii_undelivered_is_on(engine) || !li_status_is_retryable(status));
     if (status == LI_E_IO && (entry->ops.caps & LII_DESTINATION_REMOTE))
         failure.cause = "the service is unreachable or has an internal error";
-    if (status == LI_E_BUSY)
+    if (status == LI_E_BUSY && !is_callback)
         failure.cause = "busy, or low on memory or disk space";
+    if (is_callback && error[0]) {
+        failure.detail = error;
+        failure.is_of_callback = 1;
+    }
     if (n_attempts > 0 && has_attempts_left(engine, n_attempts) && is_transient(status))
         failure.again_ms = wait_after(engine, status, n_attempts);
     lii_outage_report(&entry->outage, LII_METHOD_PUT, &failure);
@@ -190,7 +195,7 @@ static void note_put(lii_target_entry *entry, li_status status, uint32_t n_attem
 void lii_destination_note(lii_target_entry *entry, li_status status, uint32_t n_attempts)
 {
     lii_outage_end_call(&entry->outage, LII_ASYNC_PUT);
-    note_put(entry, status, n_attempts);
+    note_put(entry, status, n_attempts, "");
 }
 
 /* ---- the destination's backlog (REL-64) */
@@ -252,7 +257,7 @@ static void leave_destination(lii_sending *s)
         atomic_store(&entry->failures, 0);
     else
         atomic_fetch_add(&entry->failures, 1);
-    note_put(entry, s->status, is_silent ? 0 : s->n_attempts + 1);
+    note_put(entry, s->status, is_silent ? 0 : s->n_attempts + 1, s->error);
     lii_destination_release(s->engine, entry);
     s->entry = NULL;
 }

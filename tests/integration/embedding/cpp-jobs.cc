@@ -200,6 +200,23 @@ static void a_pause_and_a_limit_hold_jobs_back()
     expect_error("call pause", [&] { jobs.limit("mail", 0); });
 }
 
+static void the_check_shows_why_a_destination_fails_unless_that_discards_the_record()
+{
+    auto jobs = lambdainvoke::test_jobs();
+    int n_calls = 0;
+    jobs.function("resize", [](std::string_view) {}).on_success([&](std::string_view) {
+        if (++n_calls == 1)
+            throw std::runtime_error("alert is down");
+        throw lambdainvoke::no_retry("cannot parse the record");
+    });
+    jobs.send("resize", "{}");
+    jobs.run();
+    assert(std::string(jobs.outage().value().what()).find("alert is down") != std::string::npos);
+    jobs.advance(1h);
+    assert(n_calls == 2);
+    assert(!jobs.outage());
+}
+
 static void a_schedule_with_a_unique_key_skips_runs_while_its_job_waits()
 {
     auto jobs = lambdainvoke::test_jobs();
@@ -347,6 +364,7 @@ try {
     a_job_queue_has_its_own_defaults();
     duplicates_are_reported_and_batches_are_whole();
     a_pause_and_a_limit_hold_jobs_back();
+    the_check_shows_why_a_destination_fails_unless_that_discards_the_record();
     a_schedule_sends_its_payload_until_it_is_removed();
     a_schedule_with_a_unique_key_skips_runs_while_its_job_waits();
     failed_jobs_are_visited_one_at_a_time();

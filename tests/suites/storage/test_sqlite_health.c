@@ -96,13 +96,14 @@ END_TEST
 
 static li_status refuse_record(void *status, const li_record *record)
 {
-    (void)record;
+    snprintf(record->error, record->error_size, "the secret is wrong");
     return *(li_status *)status;
 }
 
 START_TEST(test_rel_110_health_is_200_and_degraded_while_a_destination_fails)
 {
     static li_status status = LI_E_BUSY;
+    li_error why = LI_ERROR_INIT;
     li_destination destination;
 
     ck_assert_int_eq(li_destination_callback_new(refuse_record, &status, &destination), LI_OK);
@@ -110,10 +111,12 @@ START_TEST(test_rel_110_health_is_200_and_degraded_while_a_destination_fails)
     configure(&w, "scripted", 0, -1, "test://secret", NULL);
     send_event(&w, "scripted", "{}");
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
-    check_contains(health(), "200 {\"status\":\"degraded\",\"reason\":\"destination: put failed: busy");
+    check_contains(health(), "200 {\"status\":\"degraded\",\"reason\":\"destination: put failed: the callback has refused a record\"");
     check_lacks(health(), "secret");
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &why), LI_E_IO);
+    ck_assert_str_eq(why.text, "destination: put failed: the callback has refused a record: the secret is wrong");
     ck_assert_int_eq(n_lines, 1);
-    check_contains(lines[0], "destination test://secret: put failed: busy");
+    check_contains(lines[0], "destination test://secret: put failed: the secret is wrong");
 
     status = LI_OK;
     advance_s(&w, 10);
