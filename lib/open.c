@@ -3,11 +3,11 @@
 #include "trigger/mark.h"
 
 static const lii_stored stored[] = {
-    { "policy", NULL, lii_policy_follow, NULL },
-    { "trigger", lii_triggers_live, NULL, lii_triggers_follow },
-    { LII_MARK_TABLE, NULL, NULL, lii_marks_follow },
-    { "mapping", lii_mappings_live, lii_mapping_follow, NULL },
-    { NULL, NULL, NULL, NULL },
+    { "policy", NULL, lii_policy_follow, NULL, NULL },
+    { "trigger", lii_triggers_live, NULL, lii_triggers_follow, lii_triggers_store_lost },
+    { LII_MARK_TABLE, NULL, NULL, lii_marks_follow, NULL },
+    { "mapping", lii_mappings_live, lii_mapping_follow, NULL, NULL },
+    { NULL, NULL, NULL, NULL, NULL },
 };
 
 li_status li_engine_new(li_engine **engine, const li_engine_options *options, li_error *err)

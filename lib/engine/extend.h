@@ -395,7 +395,11 @@ typedef struct lii_stored {
     li_status (*live)(li_engine *engine);  /* called without a lock when the table has rows; may be NULL. An error: again a second later */
     li_settings_changed follow;            /* applies a row that another engine has changed; its user is the engine */
     li_store_apply follow_together;        /* in place of follow: gets all rows of a refresh, also those of other tables */
+    li_status (*store_lost)(li_engine *engine, li_error *err); /* writes the lost rows that it has kept (settings/lost.c); may be NULL */
 } lii_stored;
+/* While changes are applied: whether this is a lost row that the engine may keep, and whether it keeps that function. */
+int lii_settings_is_lost(const li_engine *engine, const li_store_change *change);
+int lii_function_is_lost(li_engine *engine, li_slice name);
 li_status lii_engine_new(li_engine **engine, const li_engine_options *options, const lii_stored *stored, li_error *err);
 void lii_backends_free(const li_engine_options *options); /* those that an engine would have taken */
 li_status lii_engine_set_job_defaults(li_engine *engine, li_error *err);

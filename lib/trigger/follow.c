@@ -27,6 +27,44 @@ static int is_same_trigger(const li_trigger *a, const li_trigger *b)
     return lii_slice_equal(a->function, b->function) && lii_slice_equal(a->options, b->options);
 }
 
+/* Whether t stays although the store has lost its row. The store may have another version of a numbered trigger, and
+ * both would fire, unless it has lost the function too. */
+static int keeps_lost_trigger(lii_triggers *r, const li_trigger *t)
+{
+    int is_current, is_named;
+
+    pthread_mutex_lock(&r->locked.lock);
+    is_current = !lii_trigger_is_dormant(t) && !t->is_superseded && !t->is_displaced;
+    is_named = t->is_declared && !lii_trigger_is_numbered(t);
+    pthread_mutex_unlock(&r->locked.lock);
+    return is_current && (is_named || lii_function_is_lost(r->engine, t->function));
+}
+
+li_status lii_triggers_store_lost(li_engine *engine, li_error *err)
+{
+    lii_triggers *r = lii_engine_registry(engine, LII_REGISTRY_TRIGGERS, NULL, NULL);
+    li_status status = LI_OK;
+
+    if (!r)
+        return LI_OK;
+    pthread_mutex_lock(&r->changing); /* so the list cannot change */
+    for (size_t i = 0; i < r->locked.count; i++) {
+        li_trigger *t = r->locked.list[i];
+
+        if (!t->is_lost)
+            continue;
+        status = lii_trigger_store(t, t->is_enabled, err);
+        if (status != LI_OK)
+            break;
+        t->is_lost = 0;
+        lii_log(lii_engine_logger(engine), LI_LOG_WARN,
+                "%s: the trigger %s was missing from the database, as after a restore, so this process has stored it again",
+                lii_trigger_label(t), t->id);
+    }
+    pthread_mutex_unlock(&r->changing);
+    return status;
+}
+
 static li_status add_change(lii_swap *swap, const li_store_change *change)
 {
     li_trigger *old = lii_trigger_find(swap->registry, change->key);
@@ -34,6 +72,10 @@ static li_status add_change(lii_swap *swap, const li_store_change *change)
     li_status status = LI_OK;
     int is_update;
 
+    if (old)
+        old->is_lost = lii_settings_is_lost(old->engine, change) && keeps_lost_trigger(swap->registry, old);
+    if (old && old->is_lost)
+        return LI_OK;
     if (!change->is_removal)
         status = read_changed(swap->registry, change, &t);
     if (status != LI_OK)

@@ -82,6 +82,7 @@ struct li_trigger {
     int32_t is_direct;           /* kind->code->direct handles its events, and function may be empty */
     int32_t is_leaving;          /* changing; a swap (swap.h) is about to remove it */
     int32_t is_late;             /* changing; this run has put it after its start, and its next prune makes that a declaration */
+    int32_t is_lost;             /* changing; the store has lost its row, which is to be written again (follow.c) */
     lii_origin origin;           /* this and the next five change under both `changing` and the registry lock */
     int32_t is_declared;         /* a short call of this run, or a put with LI_TRIGGER_DECLARED, has set its ID */
     int32_t is_superseded;       /* its mark says that another version of its call is the current one (mark.h) */
@@ -341,6 +342,7 @@ size_t lii_rollout_prefer_own_locked(li_trigger **list, size_t n);
 /* ---- follow.c */
 li_status lii_triggers_follow(void *engine, const li_store_change *changes, size_t n);   /* for lib/open.c */
 li_status lii_marks_follow(void *engine, const li_store_change *changes, size_t n);      /* likewise */
+li_status lii_triggers_store_lost(li_engine *engine, li_error *err);                     /* likewise */
 
 /* ---- spec.c */
 /* The function that a spec names must exist. A kind with direct triggers may name none; lii_trigger_check_target decides about that. */

@@ -180,6 +180,8 @@ struct li_function {
     atomic_int exists;               /* 0: removed; the object stays for its lanes and for handles */
     int32_t is_stored;               /* engine.lock: it is in the store, with all that it has */
     int32_t is_restored;             /* engine.lock: read from the store, not registered since */
+    int16_t is_registered;           /* engine.lock: by this run, and not removed since */
+    int16_t is_lost;                 /* engine.lock: its row is to be written again (settings/lost.c) */
     int32_t is_undeployed;           /* engine.lock: see li_private_events_undeploy; until it is registered again */
     int32_t was_removed;             /* engine.lock: by a call; one that does not exist for another reason is not known yet */
     size_t name_len;

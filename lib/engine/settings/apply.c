@@ -13,6 +13,7 @@ typedef struct row_change {
     li_function *function; /* NULL: its name is unknown */
     lii_env *retired;
     int has_lost_handler; /* the function is now in poll mode */
+    int is_kept;          /* the function's row is lost, and lost.c writes it again */
 } row_change;
 
 /* Parses the row, and calls apply with the locks. Rows of a function that this engine has never had are ignored. */
@@ -150,6 +151,7 @@ static li_status change_function_locked(row_change *c)
     if (!c->function)
         return LI_OK;
     c->function->is_stored = 1;
+    c->is_kept = c->function->is_lost;
     if (!c->is_removal && !c->row.is_removed)
         return set_function_locked(c);
     if (!lii_function_exists_locked(c->function)) { /* its events have waited for it so far */
@@ -164,7 +166,7 @@ li_status lii_function_follow(void *engine, const li_store_change *change)
     row_change c = { .engine = engine };
     li_status status = run_change(&c, change, change_function_locked);
 
-    if (status != LI_OK || !c.function)
+    if (status != LI_OK || !c.function || c.is_kept)
         return status;
     if (!c.is_removal && !c.row.is_removed)
         lii_journal(engine, LI_STEP_FUNCTION, NULL, c.function->name, 0, "updated");
@@ -287,6 +289,8 @@ static li_status change_config_locked(row_change *c)
 
     if (!c->row.qualifier[0])
         return LI_E_CORRUPT;
+    if (c->is_removal && c->function->is_lost && strcmp(c->row.qualifier, "$LATEST") == 0)
+        return LI_OK;
     config = lii_event_config_find_locked(c->function, c->row.qualifier);
     if (c->is_removal) {
         lii_free(&c->engine->allocator, lii_event_config_unlink_locked(c->function, c->row.qualifier));

@@ -31,19 +31,20 @@ typedef struct lii_follower {
         table_watcher *watchers;
         li_status status; /* of the last refresh */
         li_error error;
+        int has_lost_rows; /* see lost.c */
     } locked;
 } lii_follower;
 
 /* Each table comes after those that its rows refer to. */
 static const lii_stored own_tables[] = {
-    { "function", NULL, lii_function_follow, NULL },
-    { "version", NULL, lii_version_follow, NULL },
-    { "alias", NULL, lii_alias_follow, NULL },
-    { "event-config", NULL, lii_event_config_follow, NULL },
-    { "provisioned", NULL, lii_provisioned_follow, NULL },
-    { "local-queue", NULL, lii_local_queue_follow, NULL },
-    { LII_CANCELLED_TABLE, NULL, lii_cancel_follow, NULL },
-    { NULL, NULL, NULL, NULL },
+    { "function", NULL, lii_function_follow, NULL, NULL },
+    { "version", NULL, lii_version_follow, NULL, NULL },
+    { "alias", NULL, lii_alias_follow, NULL, NULL },
+    { "event-config", NULL, lii_event_config_follow, NULL, NULL },
+    { "provisioned", NULL, lii_provisioned_follow, NULL, NULL },
+    { "local-queue", NULL, lii_local_queue_follow, NULL, NULL },
+    { LII_CANCELLED_TABLE, NULL, lii_cancel_follow, NULL, NULL },
+    { NULL, NULL, NULL, NULL, NULL },
 };
 
 li_status lii_follower_new(li_engine *engine, li_error *err)
@@ -164,6 +165,8 @@ static li_status apply_changes(void *engine, const li_store_change *changes, siz
     follow_pass p = { .engine = engine, .changes = changes, .n = n };
     const li_engine *outer = lii_applying_engine;
 
+    if (lii_lost_mark(engine, changes, n))
+        p.engine->follower->locked.has_lost_rows = 1;
     lii_applying_engine = engine;
     apply_tables(&p);
     p.is_last = 1;
@@ -180,6 +183,19 @@ static void note_refresh(li_engine *engine, li_status status, const li_error *wh
         lii_outage_note(&engine->outages.store, LII_METHOD_CHANGES, LI_OK);
     else
         lii_outage_fail(&engine->outages.store, LII_METHOD_CHANGES, status, why->text[0] ? why->text : NULL);
+}
+
+/* The caller holds the follower's lock. A failed write fails the health check, and the timer repeats it. */
+static void store_lost_rows(li_engine *engine)
+{
+    lii_follower *f = engine->follower;
+
+    if (lii_lost_store(engine, NULL) == LI_OK) {
+        f->locked.has_lost_rows = 0;
+        return;
+    }
+    atomic_fetch_add(&f->n_reported, 1);
+    lii_timer_set(engine, &f->timer, lii_now_ns(engine) + LI_SECOND_NS);
 }
 
 /* Callers that have waited for the lock share the result of any refresh that began after their call. */
@@ -204,6 +220,8 @@ static li_status refresh_settings(li_engine *engine, li_error *err)
         note_refresh(engine, f->locked.status, &f->locked.error);
         atomic_store(&f->n_handled, n_reported); /* after an error, the queue reports the changes again */
         atomic_store(&engine->refreshed_ns, lii_now_ns(engine));
+        if (f->locked.status == LI_OK && f->locked.has_lost_rows)
+            store_lost_rows(engine);
     }
     status = f->locked.status;
     if (status != LI_OK)

@@ -326,6 +326,7 @@ static li_status prepare_locked(registration *g, li_error *err)
 static void note_registered_locked(li_function *function, const lii_code *code)
 {
     lii_poll_want_locked(function);
+    function->is_registered = 1;
     function->engine->locked.known.has_registered = 1;
     if (code->binding == LII_BIND_POLL)
         function->engine->locked.known.has_registered_poll = 1;

@@ -257,6 +257,19 @@ li_status lii_settings_function_locked(li_function *function, const lii_function
     return status;
 }
 
+li_status lii_settings_store_again_locked(li_function *function, li_error *err)
+{
+    lii_function_row row;
+    rows r;
+
+    rows_init(&r, function->engine);
+    lii_function_row_locked(function, &row);
+    add_function(&r, function, &row);
+    for (const lii_event_config *config = function->locked.configs; config; config = config->next)
+        add_config(&r, function, config->qualifier, config);
+    return rows_write(&r, err);
+}
+
 li_status lii_settings_version_locked(li_function *function, const lii_code *code, uint64_t number, const lii_version *version,
                                       const char *latest_revision, li_error *err)
 {

@@ -29,6 +29,7 @@ li_status lii_function_lock(li_function *function, lii_function_row *row, li_err
  * store was given. After an error nothing is to be changed. */
 void lii_function_row_locked(const li_function *function, lii_function_row *row); /* as it is */
 li_status lii_settings_function_locked(li_function *function, const lii_function_row *row, li_error *err);
+li_status lii_settings_store_again_locked(li_function *function, li_error *err); /* as it is, with its event configs */
 li_status lii_settings_version_locked(li_function *function, const lii_code *code, uint64_t number, const lii_version *version,
                                       const char *latest_revision, li_error *err); /* code NULL: it goes */
 li_status lii_settings_alias_locked(li_function *function, const lii_alias *alias, int is_removal, li_error *err);

@@ -116,6 +116,11 @@ void lii_follower_wake(void *engine);
 void lii_follower_begin_change(li_engine *engine);
 void lii_follower_end_change(li_engine *engine);
 
+/* ---- lost.c: both need the lock of a refresh */
+
+int lii_lost_mark(li_engine *engine, const li_store_change *changes, size_t n); /* 1: lii_lost_store must follow */
+li_status lii_lost_store(li_engine *engine, li_error *err);                     /* after an error, call it again */
+
 /* ---- apply.c: each is a li_settings_changed for one table, whose user is the engine */
 
 li_status lii_function_follow(void *engine, const li_store_change *change);

@@ -260,6 +260,8 @@ static li_status list_changes_locked(lii_pg *q, const PGresult *result, int is_r
             { k->text, k->table_len }, { k->text + k->table_len + 1, k->len - k->table_len - 1 }, { "", 0 }, 1, 0
         };
 
+        if (lii_slice_is(c.table, "function") || lii_slice_is(c.table, "trigger"))
+            c.reserved = LII_ROW_IS_LOST;
         if (k->n_reloads != q->following.n_reloads)
             lii_buf_add(list, &c, sizeof c);
     }

@@ -94,6 +94,50 @@ START_TEST(test_a_schedule_follows_the_unique_key_of_another_process_and_logs_sk
 }
 END_TEST
 
+/* Deletes the rows with these keys, and replaces the log of changes, as the restore of an older dump does. */
+static void lose_rows(const char *keys)
+{
+    char sql[400];
+
+    snprintf(sql, sizeof sql,
+             "SET session_replication_role = replica; DELETE FROM lambdainvoke.setting WHERE key IN (%s); "
+             "UPDATE lambdainvoke.change SET stamp = stamp / 2; RESET session_replication_role",
+             keys);
+    pg_ask(&server, sql);
+}
+
+static int has_logged_after_step(const char *text)
+{
+    run_what_is_due();
+    return strstr(watched.log, text) != NULL;
+}
+
+START_TEST(test_a_process_stores_its_function_and_schedules_again_after_a_restore)
+{
+    static const char list[] = "SELECT string_agg(convert_from(key, 'UTF8'), ' ' ORDER BY key) FROM lambdainvoke.setting "
+                               "WHERE key IN ('late', 'late:$LATEST', 'late-schedule-1', 'named', 'foreign')";
+    li_engine *other = open_process();
+
+    restart();
+    add_brief_function(other, "foreign");
+    MUST(li_engine_free(other));
+    add_brief_function(APP, "late");
+    configure(&rig.w, "late", 1, -1, NULL, NULL);
+    MUST(li_function_on_schedule(APP, "late", "rate(1 hour)", &rig.err));
+    put_schedule("job", "named", "rate(1 day)");
+    lose_rows("'late', 'late:$LATEST', 'late-schedule-1', 'named', 'foreign'");
+    if (_i == 1)
+        watched.fail_at = watched.n_writes + 1;
+    ck_assert_int_eq(li_trigger_remove(APP, "missing", LI_Z, NULL), LI_E_NOT_FOUND); /* this reads the changes */
+    ck_assert_int_eq(li_engine_check_backends(APP, NULL), _i == 1 ? LI_E_IO : LI_OK);
+    WAIT_UNTIL(has_logged_after_step("the trigger named was missing"));
+    check_contains(watched.log, "late: the function was missing from the database");
+    ck_assert_str_eq(pg_ask(&server, list), "late late-schedule-1 late:$LATEST named");
+    MUST(li_engine_check_backends(APP, &rig.err));
+    send_event(&rig.w, "late", "{}");
+}
+END_TEST
+
 START_TEST(test_a_replica_that_refreshes_by_hand_finds_the_stored_trigger)
 {
     li_engine *replica = open_process();
@@ -455,6 +499,7 @@ Suite *suite_postgres_wiring(void)
     tcase_set_timeout(tcase, 240);
     tcase_add_test(tcase, test_an_edited_program_equals_a_new_one);
     tcase_add_test(tcase, test_a_prune_does_not_declare_what_another_process_has_kept);
+    tcase_add_loop_test(tcase, test_a_process_stores_its_function_and_schedules_again_after_a_restore, 0, 2);
     tcase_add_test(tcase, test_a_schedule_follows_the_unique_key_of_another_process_and_logs_skipped_runs);
     tcase_add_test(tcase, test_a_replica_that_refreshes_by_hand_finds_the_stored_trigger);
     tcase_add_test(tcase, test_a_running_process_loses_no_event_during_a_rollout);
