@@ -57,9 +57,10 @@ li_status lii_triggers_store_lost(li_engine *engine, li_error *err)
         if (status != LI_OK)
             break;
         t->is_lost = 0;
-        lii_log(lii_engine_logger(engine), LI_LOG_WARN,
-                "%s: the trigger %s was missing from the database, as after a restore, so this process has stored it again",
-                lii_trigger_label(t), t->id);
+        lii_log(
+            lii_engine_logger(engine), LI_LOG_WARN,
+            "%s: the trigger %s was missing from the database, as after a restore, so this process has stored it again",
+            lii_trigger_label(t), t->id);
     }
     pthread_mutex_unlock(&r->changing);
     return status;

@@ -35,7 +35,8 @@ int lii_lost_mark(li_engine *engine, const li_store_change *changes, size_t n)
 
         if (is_lost)
             has_lost = 1;
-        function = lii_slice_is(c->table, "function") ? lii_function_lookup_locked(engine, c->key.ptr, c->key.len) : NULL;
+        function = lii_slice_is(c->table, "function") ? lii_function_lookup_locked(engine, c->key.ptr, c->key.len)
+                                                      : NULL;
         if (function && function->is_registered)
             function->is_lost = (int16_t)is_lost;
     }
@@ -75,9 +76,10 @@ li_status lii_lost_store(li_engine *engine, li_error *err)
         status = store_next_lost(engine, &stored, err);
         if (!stored)
             break;
-        lii_log(engine->logger, LI_LOG_WARN,
-                "%s: the function was missing from the database, as after a restore, so this process has stored it again",
-                stored->name);
+        lii_log(
+            engine->logger, LI_LOG_WARN,
+            "%s: the function was missing from the database, as after a restore, so this process has stored it again",
+            stored->name);
     }
     for (const lii_stored *t = engine->stored; t->table && status == LI_OK; t++)
         if (t->store_lost)

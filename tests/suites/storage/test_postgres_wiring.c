@@ -114,8 +114,9 @@ static int has_logged_after_step(const char *text)
 
 START_TEST(test_a_process_stores_its_function_and_schedules_again_after_a_restore)
 {
-    static const char list[] = "SELECT string_agg(convert_from(key, 'UTF8'), ' ' ORDER BY key) FROM lambdainvoke.setting "
-                               "WHERE key IN ('late', 'late:$LATEST', 'late-schedule-1', 'named', 'foreign')";
+    static const char list[] =
+        "SELECT string_agg(convert_from(key, 'UTF8'), ' ' ORDER BY key) FROM lambdainvoke.setting "
+        "WHERE key IN ('late', 'late:$LATEST', 'late-schedule-1', 'named', 'foreign')";
     li_engine *other = open_process();
 
     restart();

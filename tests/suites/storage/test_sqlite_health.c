@@ -111,7 +111,9 @@ START_TEST(test_rel_110_health_is_200_and_degraded_while_a_destination_fails)
     configure(&w, "scripted", 0, -1, "test://secret", NULL);
     send_event(&w, "scripted", "{}");
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
-    check_contains(health(), "200 {\"status\":\"degraded\",\"reason\":\"destination: put failed: the callback has refused a record\"");
+    check_contains(
+        health(),
+        "200 {\"status\":\"degraded\",\"reason\":\"destination: put failed: the callback has refused a record\"");
     check_lacks(health(), "secret");
     ck_assert_int_eq(li_engine_check_backends(w.engine, &why), LI_E_IO);
     ck_assert_str_eq(why.text, "destination: put failed: the callback has refused a record: the secret is wrong");
