@@ -108,8 +108,9 @@ LI_API int32_t li_process_get_id(const li_process *process);
 
 /* Create an executor that runs each execution environment of a C handler in a child process. A crash is then a function
  * error (INV-144), and does not end this process. The child is a program of yours that calls li_worker_main. An
- * invocation blocks a thread just as an in-process handler does, and the child is killed at the timeout. A streamed
- * response is delivered in one chunk.
+ * invocation blocks a thread just as an in-process handler does. The child is killed at the timeout, and above the
+ * function's memory_mb. The error of a crash ends with its last 512 bytes of output. A streamed response is delivered in
+ * one chunk.
  *   processes  must outlive the executor
  *   arguments  the child's argv, as in li_process_options; copied. The function's name is appended
  *   executor   receives the executor, for li_function_spec.executor or li_executor_register; valid until
@@ -122,6 +123,11 @@ LI_API void li_workers_free(li_executor *executor);
 
 /* Run the main loop of such a child. It reads invocations from standard input, and runs them with a function of this
  * engine, which it drives. If the engine was created with li_worker_logger, function logs go to standard output.
+ *
+ * Since 0.9, the handler gets the parent's attempt, deadline and memory size, and can snooze or choose its retry. Both
+ * processes need 0.9 for that. Sends, triggers, mappings and changes of a function's settings fail with LI_E_NOTSUP, unless
+ * this engine has a durable queue. Standard input becomes /dev/null, and stdout is line-buffered. SIGTERM is ignored unless
+ * it has a handler, and programs that the child starts inherit that.
  * Returns: the exit status, which is 0 when the input has ended. Since 0.2. */
 LI_API int32_t li_worker_main(li_engine *engine, const char *function, size_t function_len);
 LI_API const li_logger *li_worker_logger(void);

@@ -31,9 +31,9 @@ LI_API li_status li_private_event_config_check(const li_event_config *config, li
 /* The engine's queue, borrowed. Its ops are the engine's copy. Errors: LI_E_FORKED; LI_E_MISUSE in a listener. */
 LI_API li_status li_private_engine_get_queue(li_engine *engine, li_queue *queue, li_error *err);
 
-/* From now on, each send of an event, a message, a record or a source event in this process returns the error of
- * refuse. Call it once, with the process's only engine, which must not be started. err may be NULL. refuse may run under
- * a lock, so it must not call the library. */
+/* From now on, each send of an event, a message, a record or a source event to this engine returns the error of refuse.
+ * So does a change of its triggers, its mappings or the settings of its functions. Only the first call in a process has an
+ * effect. No handler may be running. err may be NULL. refuse may run under a lock, so it must not call the library. */
 typedef li_status (*li_private_send_refusal)(const char *what, li_error *err);
 LI_API void li_private_sends_refuse(li_engine *engine, li_private_send_refusal refuse);
 

@@ -321,7 +321,7 @@ li_status li_durable_start(li_engine *engine, const char *name, size_t name_len,
                         "client context must have at most %lld bytes as base64", (long long)most);
     status = lii_json_validate(given.ptr, given.len, err);
     if (status == LI_OK && o.patience_ms == 0)
-        status = lii_sends_check("the start of a durable execution", err);
+        status = lii_sends_check(lii_engine_serial(engine), "the start of a durable execution", err);
     if (status != LI_OK)
         return status;
     return lii_durable_begin(r, NULL, "", lii_slice(name, name_len), given, &o, arn, err);

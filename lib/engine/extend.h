@@ -178,6 +178,22 @@ void lii_event_ids(li_engine *engine, const char *name, void (*take)(void *user,
 #define LII_RETRY_NEVER (UINT64_MAX - 1)
 #define LII_RETRY_SNOOZE (UINT64_MAX - 2)
 
+/* The invocation of a parent process that a child's engine runs (li_worker_main). It applies to the synchronous call with this ID. */
+typedef struct lii_parent_call {
+    li_id id;
+    uint64_t deadline_ns;           /* on the engine's clock. The parent enforces it, so the function's own timeout does not apply */
+    uint32_t attempt;
+    uint32_t memory_mb;
+    int can_retry;                  /* as lii_invocation_can_retry says in the parent */
+    atomic_ullong retry_after_ms;   /* out; or LII_RETRY_* */
+    atomic_ullong snooze_ms;        /* out, with LII_RETRY_SNOOZE */
+} lii_parent_call;
+void lii_engine_set_parent_call(li_engine *engine, lii_parent_call *call); /* borrowed; NULL: none */
+int lii_invocation_can_retry(li_invocation *invocation);                   /* it accepts a snooze, retry_after and no_retry */
+/* li_invocation_exit, whose error message ends with the last output of the process. */
+li_status lii_invocation_exit_with(li_invocation *invocation, int32_t status, li_slice output);
+#define LII_LAST_OUTPUT "; last output: "
+
 /* A mapping lends its records to an invocation until done is called. A handler can outlast that, so it reaches the loan only under a lock. */
 typedef struct lii_loan {
     /* Builds the event on demand. lender outlives all invocations. NULL: the payload is the event. */

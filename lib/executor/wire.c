@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stddef.h>
 #include <sys/socket.h>
 
 #include "executor/process.h"
@@ -52,7 +53,8 @@ int lii_wire_write(int fd, const lii_wire *head, const li_slice parts[LII_WIRE_P
 {
     uint64_t end_ns = end_of(wait_ms);
     int i;
-    int failed = write_all(fd, head, sizeof *head, end_ns);
+    size_t head_len = head->version == LII_WIRE_DETAILS ? sizeof *head : offsetof(lii_wire, details);
+    int failed = write_all(fd, head, head_len, end_ns);
 
     for (i = 0; i < LII_WIRE_PARTS && !failed; i++)
         failed = write_all(fd, parts[i].ptr, parts[i].len, end_ns);
@@ -82,8 +84,10 @@ int lii_wire_read(int fd, lii_wire *head, lii_buf *parts, int64_t wait_ms)
 {
     uint64_t end_ns = end_of(wait_ms);
     int i;
-    int got = read_all(fd, head, sizeof *head, end_ns);
+    int got = read_all(fd, head, offsetof(lii_wire, details), end_ns);
 
+    if (got == 1 && head->version == LII_WIRE_DETAILS)
+        got = read_all(fd, &head->details, sizeof head->details, end_ns);
     lii_buf_clear(parts);
     for (i = 0; i < LII_WIRE_PARTS && got == 1; i++) {
         if (head->len[i] > (uint64_t)1 << 30 || lii_buf_reserve(parts, head->len[i] + 1) != LI_OK)

@@ -1,5 +1,10 @@
-/* wire.h - what the two sides of a worker say to each other: a head, then its parts. Both are of one build, on one
- * machine. */
+/* wire.h - the messages between workers.c and a child in li_worker_main: a head, and then its parts. Both run on one
+ * machine, but may be of different releases.
+ *
+ * Up to release 0.8, a head ended before its details, and its version was 0 and was not read. The parent therefore sends
+ * that short head, with LII_WIRE_OFFER, until the child has shown that it knows more. An old child runs such a call. A new
+ * one responds with only an offer of its own, and gets this call again, and all later ones, with LII_WIRE_DETAILS. A
+ * response has the version of its call. */
 #ifndef LII_EXECUTOR_WIRE_H
 #define LII_EXECUTOR_WIRE_H
 
@@ -8,13 +13,23 @@
 #include "base/buf.h"
 
 enum { LII_WIRE_PARTS = 3 };
+enum { LII_WIRE_PLAIN = 0, LII_WIRE_OFFER = 1, LII_WIRE_DETAILS = 2 };
 
 /* A call has a payload, a client context and a trace; an answer has its payload alone. */
 typedef struct lii_wire {
     uint64_t len[LII_WIRE_PARTS];
     li_id id;               /* of the call */
     int32_t function_error; /* of the answer: LI_FUNCTION_ERROR_* */
-    uint32_t reserved;
+    uint32_t version;       /* LII_WIRE_PLAIN, _OFFER or _DETAILS */
+    struct {                /* sent only with LII_WIRE_DETAILS */
+        uint64_t
+            remaining_ms; /* this and the next three are of the call. The two clocks may differ, so it is no date */
+        uint32_t attempt;
+        uint32_t memory_mb;
+        uint64_t can_retry;
+        uint64_t retry_after_ms; /* this and the next are of the answer, as in lii_parent_call */
+        uint64_t snooze_ms;
+    } details;
 } lii_wire;
 
 /* Send a head and its parts. 0; -1: the other side has gone, or has not read all of it in wait_ms. wait_ms: -1: without

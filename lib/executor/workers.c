@@ -16,7 +16,10 @@
 
 #include "base/error.h"
 #include "base/slice.h"
+#include "engine/extend.h"
 #include "executor/wire.h"
+
+enum { LAST_OUTPUT_MAX = 512 };
 
 typedef struct workers {
     li_processes *processes;
@@ -27,6 +30,7 @@ typedef struct workers {
 typedef struct worker {
     li_process *process;
     int fd;
+    uint32_t version; /* of the next call (wire.h) */
     lii_buf answer;
     uint64_t memory_bytes;
     char name[72]; /* of its function */
@@ -36,16 +40,49 @@ typedef struct worker {
         li_invocation *invocation; /* whose log it writes; NULL: nobody's */
         int is_ended, is_out_of_memory;
         int32_t status;
+        char last_output[LAST_OUTPUT_MAX]; /* the end of what it has printed since its last response */
+        size_t last_output_len;
     } locked;
 } worker;
 
 /* ---- what is heard of it */
+
+static void keep_last_output_locked(worker *w, const char *text, size_t len)
+{
+    char *output = w->locked.last_output;
+    size_t n_new = len < LAST_OUTPUT_MAX ? len : LAST_OUTPUT_MAX;
+    size_t n_old = w->locked.last_output_len;
+
+    if (n_old > LAST_OUTPUT_MAX - n_new)
+        n_old = LAST_OUTPUT_MAX - n_new;
+    memmove(output, output + w->locked.last_output_len - n_old, n_old);
+    memcpy(output + n_old, text + len - n_new, n_new);
+    w->locked.last_output_len = n_old + n_new;
+}
+
+/* Makes one line of it, because the error goes into a log line. Call this only after the process has ended. */
+static li_slice join_last_output(worker *w)
+{
+    char *output = w->locked.last_output;
+    size_t len = w->locked.last_output_len;
+    size_t start = 0;
+
+    for (size_t i = 0; i < len; i++)
+        if ((unsigned char)output[i] < ' ')
+            output[i] = ' ';
+    while (len > 0 && output[len - 1] == ' ')
+        len--;
+    while (start < len && (output[start] & 0xC0) == 0x80) /* the rest of a UTF-8 character */
+        start++;
+    return lii_slice(output + start, len - start);
+}
 
 static void on_output(void *user, const char *text, size_t len)
 {
     worker *w = user;
 
     pthread_mutex_lock(&w->locked.lock);
+    keep_last_output_locked(w, text, len);
     if (w->locked.invocation)
         li_invocation_log(w->locked.invocation, text, text[len - 1] == '\n' ? len - 1 : len);
     pthread_mutex_unlock(&w->locked.lock);
@@ -67,6 +104,13 @@ static void set_invocation(worker *w, li_invocation *invocation)
 {
     pthread_mutex_lock(&w->locked.lock);
     w->locked.invocation = invocation;
+    pthread_mutex_unlock(&w->locked.lock);
+}
+
+static void forget_last_output(worker *w)
+{
+    pthread_mutex_lock(&w->locked.lock);
+    w->locked.last_output_len = 0;
     pthread_mutex_unlock(&w->locked.lock);
 }
 
@@ -103,6 +147,8 @@ static li_status start(const workers *all, worker *w, li_error *err)
     options.user = w;
     options.input = pair[1];
     w->fd = pair[0];
+    w->version = LII_WIRE_OFFER;
+    forget_last_output(w);
     status = li_process_start(all->processes, &options, &w->process, err);
     close(pair[1]);
     return status;
@@ -164,6 +210,15 @@ static li_status revive(const workers *all, worker *w, li_error *err)
     return start(all, w, err);
 }
 
+static void fail_out_of_memory(li_invocation *invocation, li_slice output)
+{
+    char message[LAST_OUTPUT_MAX + 80];
+
+    snprintf(message, sizeof message, "Runtime exited with error: signal: killed%s%.*s",
+             output.len > 0 ? LII_LAST_OUTPUT : "", (int)output.len, output.ptr);
+    li_invocation_fail(invocation, "Runtime.OutOfMemory", message);
+}
+
 /* It has gone: say how. */
 static int32_t tell_end(worker *w, li_invocation *invocation)
 {
@@ -172,42 +227,72 @@ static int32_t tell_end(worker *w, li_invocation *invocation)
         pthread_cond_wait(&w->locked.ended, &w->locked.lock);
     pthread_mutex_unlock(&w->locked.lock);
     if (w->locked.is_out_of_memory)
-        li_invocation_fail(invocation, "Runtime.OutOfMemory", "Runtime exited with error: signal: killed");
+        fail_out_of_memory(invocation, join_last_output(w));
     else
-        li_invocation_exit(invocation, w->locked.status);
+        lii_invocation_exit_with(invocation, w->locked.status, join_last_output(w));
     return LI_FAILED;
+}
+
+/* Sends the call and waits for a response, until just after the deadline. Returns 1 if there is one. */
+static int call_child(worker *w, li_invocation *invocation, lii_wire *answer)
+{
+    li_slice parts[LII_WIRE_PARTS] = { { NULL, 0 } };
+    lii_wire head = { .version = w->version };
+
+    parts[0].ptr = li_invocation_get_payload(invocation, &parts[0].len);
+    parts[1].ptr = li_invocation_get_client_context(invocation, &parts[1].len);
+    parts[2] = lii_slice(li_invocation_get_trace(invocation), LI_Z);
+    for (int i = 0; i < LII_WIRE_PARTS; i++)
+        head.len[i] = parts[i].len;
+    li_id_parse(li_invocation_get_request_id(invocation), LI_Z, &head.id);
+    head.details.remaining_ms = li_invocation_remaining_ms(invocation);
+    head.details.attempt = li_invocation_get_attempt(invocation);
+    head.details.memory_mb = li_invocation_get_memory_mb(invocation);
+    head.details.can_retry = (uint64_t)lii_invocation_can_retry(invocation);
+    if (lii_wire_write(w->fd, &head, parts, (int64_t)head.details.remaining_ms + 1) != 0)
+        return 0;
+    return lii_wire_read(w->fd, answer, &w->answer, (int64_t)li_invocation_remaining_ms(invocation) + 1) == 1;
+}
+
+static void pass_on_retry(li_invocation *invocation, const lii_wire *answer)
+{
+    uint64_t after_ms = answer->details.retry_after_ms;
+
+    if (answer->version != LII_WIRE_DETAILS || after_ms == LII_RETRY_BY_POLICY)
+        return;
+    if (after_ms == LII_RETRY_SNOOZE)
+        li_invocation_snooze(invocation, answer->details.snooze_ms);
+    else if (after_ms == LII_RETRY_NEVER)
+        li_invocation_no_retry(invocation);
+    else
+        li_invocation_retry_after(invocation, after_ms);
 }
 
 static int32_t run_worker(void *self, li_invocation *invocation, void *environment)
 {
     worker *w = environment;
-    li_slice parts[LII_WIRE_PARTS] = { { NULL, 0 } };
-    lii_wire head, answer;
+    lii_wire answer = { .version = LII_WIRE_PLAIN };
     li_error err = LI_ERROR_INIT;
-    int got;
+    int has_answer;
 
     if (revive(self, w, &err) != LI_OK) {
         li_invocation_fail(invocation, "Runtime.InvalidEntrypoint", err.text);
         return LI_FAILED;
     }
-    memset(&head, 0, sizeof head);
-    memset(&answer, 0, sizeof answer);
-    parts[0].ptr = li_invocation_get_payload(invocation, &parts[0].len);
-    parts[1].ptr = li_invocation_get_client_context(invocation, &parts[1].len);
-    parts[2] = lii_slice(li_invocation_get_trace(invocation), LI_Z);
-    li_id_parse(li_invocation_get_request_id(invocation), LI_Z, &head.id);
-    for (got = 0; got < LII_WIRE_PARTS; got++)
-        head.len[got] = parts[got].len;
     set_invocation(w, invocation);
-    got = lii_wire_write(w->fd, &head, parts, (int64_t)li_invocation_remaining_ms(invocation) + 1); /* past it */
-    if (got == 0)
-        got = lii_wire_read(w->fd, &answer, &w->answer, (int64_t)li_invocation_remaining_ms(invocation) + 1);
-    if (got != 1)
+    has_answer = call_child(w, invocation, &answer);
+    if (has_answer && answer.version == LII_WIRE_OFFER) {
+        w->version = LII_WIRE_DETAILS;
+        has_answer = call_child(w, invocation, &answer);
+    }
+    if (!has_answer)
         li_process_end(w->process, 0); /* it is late, or has closed its side: then it may still run */
     li_process_read(w->process);
     set_invocation(w, NULL);
-    if (got != 1)
+    if (!has_answer)
         return tell_end(w, invocation);
+    forget_last_output(w);
+    pass_on_retry(invocation, &answer);
     if (answer.function_error) {
         li_invocation_fail_document(invocation, w->answer.data, answer.len[0],
                                     answer.function_error == LI_FUNCTION_ERROR_HANDLED);

@@ -4,6 +4,7 @@
  *
  * The options of a source with traits are in the member "more", including its properties. Other mappings have only
  * "properties". A local standard queue has no "kind". */
+#include "base/sends.h"
 #include "base/utf8.h"
 #include "json/write.h"
 #include "mapping/mapping.h"
@@ -76,11 +77,11 @@ static void add_origin(const li_mapping *m, lii_buf *row)
 li_status lii_mapping_store(const li_mapping *m, int is_enabled, uint64_t changed_ms, li_error *err)
 {
     li_store_change change = { .table = LII_S(table), .key = lii_slice(m->info.uuid, LI_Z) };
-    li_status status;
+    li_status status = lii_sends_check(lii_engine_serial(m->engine), "an event source mapping", err);
     lii_buf row;
 
-    if (!lii_store_is_given(m->engine) || m->consumer)
-        return LI_OK;
+    if (status != LI_OK || !lii_store_is_given(m->engine) || m->consumer)
+        return status;
     write_settings(m, is_enabled, changed_ms, &row);
     add_origin(m, &row);
     change.value = lii_piece(row.data, row.len);

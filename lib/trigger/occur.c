@@ -23,7 +23,7 @@ static li_status run_occurrence(li_engine *engine, const char *kind, size_t kind
     if (status == LI_OK && !(k->code && k->code->is_event && k->code->is_event(object)))
         status = lii_shape_check(object, k->members, !(k->flags & LII_KIND_OPEN), "occurrence", LI_DETAIL_OCCURRENCE, err);
     if (status == LI_OK && (k->type == LI_EVENT || !done || done == lii_published)) /* nobody waits for a response */
-        status = lii_sends_check("a source event", err);
+        status = lii_sends_check(lii_engine_serial(engine), "a source event", err);
     if (status == LI_OK && k->code && k->code->begin)
         return k->code->begin(engine, object, done, user, n_matched, err);
     if (status == LI_OK)

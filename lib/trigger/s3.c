@@ -374,7 +374,7 @@ li_status lii_s3_occur(li_engine *engine, const li_s3_occurrence *occurrence, li
     if (status == LI_OK)
         status = lii_options_read(&s3, sizeof s3, occurrence, "li_s3_occurrence", err);
     if (status == LI_OK)
-        status = lii_sends_check("a source event", err);
+        status = lii_sends_check(lii_engine_serial(engine), "a source event", err);
     if (status == LI_OK)
         status = lii_occasion_new(engine, &lii_s3_kind, NULL, 0, &o, err);
     if (status != LI_OK)

@@ -1,6 +1,7 @@
 /* store.c - triggers in the store of settings: a row each, written before a change is seen, read when they are first asked
  * for. A row that cannot be read stays where it is. */
 #include "base/base64.h"
+#include "base/sends.h"
 #include "trigger/firing.h"
 #include "trigger/swap.h"
 
@@ -82,11 +83,11 @@ static li_status no_memory(li_error *err)
 li_status lii_trigger_store_with(const li_trigger *t, int is_enabled, const li_store_change *more, li_error *err)
 {
     li_store_change changes[2];
-    li_status status;
+    li_status status = lii_sends_check(lii_engine_serial(t->engine), "a trigger or a schedule", err);
     lii_buf row;
 
-    if (!lii_store_is_given(t->engine))
-        return LI_OK;
+    if (status != LI_OK || !lii_store_is_given(t->engine))
+        return status;
     lii_buf_init(&row, lii_engine_allocator(t->engine));
     write_row(t, is_enabled, &row);
     changes[0] = change_of(t);

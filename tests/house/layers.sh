@@ -90,6 +90,7 @@ wiring trigger/receipt.h
 wiring mapping/declare.h
 wiring backend/queue/local_queue.h
 durable engine/extend.h
+executor engine/extend.h
 samples trigger/template.h
 '
 # the rooms of the engine, the highest first; the whole (engine/*.c) stands above them

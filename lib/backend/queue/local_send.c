@@ -83,7 +83,7 @@ static li_status prepare_fifo(const li_local_queue *q, prepared *p)
 static li_status prepare(li_local_queue *q, const li_local_send *given, prepared *p)
 {
     li_local_send *send = &p->send;
-    li_status status = lii_sends_check("a message", NULL);
+    li_status status = lii_sends_check(q->host.serial, "a message", NULL);
 
     if (status != LI_OK)
         return status;

@@ -199,6 +199,7 @@ struct li_engine {
     li_status (*_Atomic refresh)(li_engine *engine, li_error *err);  /* settings/follow.c, event/lane.c; NULL: settings are not followed */
     int (*catch_up)(li_engine *engine, int is_forced);   /* settings/follow.c; NULL: the engine does not follow by itself. 1: it has refreshed */
     struct li_relay *relay; /* changes only while no handler runs */
+    struct lii_parent_call *_Atomic parent_call; /* invocation/parent.c */
     const lii_mapping_reports *_Atomic mapping_reports; /* set before the registry of mappings exists */
     atomic_int has_watchers;         /* settings/follow.c: li_settings_watch was called */
     lii_sharing sharing;             /* engine.c and the queue fill it */

@@ -57,6 +57,7 @@ void li_init_exit(li_init *init, int32_t status)
 {
     of(init)->answer_kind = LII_ANSWER_EXIT;
     of(init)->exit_status = status;
+    lii_buf_clear(&of(init)->last_output);
 }
 
 li_status li_init_log(li_init *init, const char *text, size_t text_len)

@@ -227,7 +227,7 @@ int lii_invocation_returned(li_invocation *inv, int32_t verdict)
             return go_simulated(inv);
         inv->end_ns = inv->start_ns + inv->simulated_ns;
     }
-    if (inv->end_ns - inv->start_ns > inv->code->timeout_ns) {
+    if (inv->end_ns - inv->start_ns > inv->code->timeout_ns && !lii_parent_call_of(inv)) {
         inv->answer_kind = LII_ANSWER_TIMEOUT;
         inv->end_ns = inv->start_ns + inv->code->timeout_ns;
     }
@@ -275,6 +275,7 @@ static int hand_over(li_invocation *inv)
 
     inv->start_ns = lii_now_ns(engine) + inv->lead_ns;
     inv->deadline_ns = inv->start_ns + inv->code->timeout_ns;
+    lii_parent_call_begin(inv);
     if (lii_recording_is_open(inv))
         lii_recording_start(inv);
     is_faulted = lii_fault_armed(engine, LII_FAULTS_RUN) && lii_fault_runs(inv, &verdict);

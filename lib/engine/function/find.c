@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/relayed.h"
 #include "engine/function/function.h"
 #include "engine/function/index.h"
 
@@ -113,7 +114,8 @@ li_status lii_not_found(li_engine *engine, const char *name, size_t name_len, co
 
     snprintf(arn, sizeof arn, "arn:%s:lambda:%s:%s:function:%.*s%s%s", engine->partition, engine->region, engine->account,
              (int)(name_len > 140 ? 140 : name_len), name, qualifier[0] ? ":" : "", qualifier);
-    return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_FUNCTION_NOT_FOUND, arn, "function not found: %s", arn);
+    return lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_FUNCTION_NOT_FOUND, arn, "function not found: %s%s", arn,
+                     lii_is_relayed() ? "; a child process cannot send to or invoke the functions of its parent" : "");
 }
 
 li_status lii_not_there(const li_function *function, const char *qualifier, li_error *err)

@@ -98,7 +98,8 @@ static LII_COLD void ended_document(li_invocation *inv, const char *type, const 
 
 static LII_COLD void exit_document(li_invocation *inv)
 {
-    char message[160];
+    const lii_buf *output = &inv->last_output;
+    char message[160], with_output[800];
     const char *id = li_invocation_get_request_id(inv);
 
     if (inv->exit_status == 0)
@@ -110,6 +111,11 @@ static LII_COLD void exit_document(li_invocation *inv)
         snprintf(message, sizeof message, "RequestId: %s Error: Runtime exited with error: signal: %s", id,
                  signal_name(-inv->exit_status));
     ended_document(inv, "Runtime.ExitError", message);
+    if (output->len == 0)
+        return;
+    /* The log has these lines already. */
+    snprintf(with_output, sizeof with_output, "%s" LII_LAST_OUTPUT "%.*s", message, (int)output->len, output->data);
+    own_document(inv, "Runtime.ExitError", with_output, 0);
 }
 
 static LII_COLD void out_of_memory_document(li_invocation *inv)

@@ -23,6 +23,7 @@ li_invocation *lii_invocation_new(li_engine *engine)
     lii_buf_init(&inv->input, &engine->allocator);
     lii_buf_init(&inv->event, &engine->allocator);
     lii_buf_init(&inv->document, &engine->allocator);
+    lii_buf_init(&inv->last_output, &engine->allocator);
     lii_buf_init(&inv->recording.names, &engine->allocator);
     lii_buf_init(&inv->recording.lines, &engine->allocator);
     return inv;
@@ -72,6 +73,7 @@ static void drop_share(li_invocation *inv, unsigned share)
     lii_buf_fini(&inv->event);
     lii_attachment_set(inv, NULL);
     lii_buf_fini(&inv->document);
+    lii_buf_fini(&inv->last_output);
     lii_buf_fini(&inv->recording.names);
     lii_buf_fini(&inv->recording.lines);
     lii_free(&inv->engine->allocator, inv);
@@ -205,7 +207,10 @@ const char *li_invocation_get_client_context(const li_invocation *inv, size_t *l
 uint32_t li_invocation_get_memory_mb(const li_invocation *inv)
 {
     const char *relayed = relayed_variable(inv, "AWS_LAMBDA_FUNCTION_MEMORY_SIZE");
+    const lii_parent_call *call = lii_parent_call_of(inv);
 
+    if (call)
+        return call->memory_mb;
     return relayed ? (uint32_t)strtoul(relayed, NULL, 10) : inv->code->memory_mb;
 }
 

@@ -156,6 +156,7 @@ struct li_invocation {
     lii_buf response_buf;
     lii_buf log;
     lii_buf document;            /* an error document that we write */
+    lii_buf last_output;         /* with LII_ANSWER_EXIT: of the process that has ended */
     lii_buf input;               /* copies of what must outlive the call: payload, context, trace, qualifier */
     struct {                     /* recording.c */
         atomic_int is_open;      /* its log goes to the history. A timeout closes it while the handler may still write */
@@ -357,6 +358,12 @@ li_status lii_loan_set_retry(li_invocation *invocation, uint64_t retry_after_ms)
 
 void lii_overrun_begin_locked(li_invocation *invocation);
 void lii_overrun_end_locked(li_invocation *invocation);
+
+/* ---- parent.c */
+
+lii_parent_call *lii_parent_call_of(const li_invocation *invocation);  /* NULL: it does not stand for an invocation of a parent process */
+void lii_parent_call_begin(li_invocation *invocation);                 /* before the handler */
+li_status lii_parent_call_set_retry(li_invocation *invocation, uint64_t retry_after_ms);
 
 /* ---- respond.c */
 

@@ -50,7 +50,7 @@ li_status lii_loan_set_retry(li_invocation *inv, uint64_t retry_after_ms)
     if (is_taken && retry_after_ms == LII_RETRY_SNOOZE)
         loan->snooze_ms = atomic_load(&inv->snooze_ms);
     lii_loan_unlock(inv);
-    return is_taken ? LI_OK : LI_E_STATE;
+    return is_taken ? LI_OK : lii_parent_call_set_retry(inv, retry_after_ms);
 }
 
 lii_attachment *lii_attachment_get(const li_invocation *inv)

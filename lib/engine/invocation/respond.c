@@ -349,7 +349,7 @@ li_status li_invocation_fail_document(li_invocation *inv, const char *document, 
     return answer_with_document(inv, handled ? LII_ANSWER_HANDLED : LII_ANSWER_UNHANDLED, document, len);
 }
 
-li_status li_invocation_exit(li_invocation *inv, int32_t exit_status)
+li_status lii_invocation_exit_with(li_invocation *inv, int32_t exit_status, li_slice output)
 {
     int own = answers_own(inv);
     li_status status = answer_begin(inv, own);
@@ -358,7 +358,15 @@ li_status li_invocation_exit(li_invocation *inv, int32_t exit_status)
         return status;
     inv->answer_kind = LII_ANSWER_EXIT;
     inv->exit_status = exit_status;
+    lii_buf_clear(&inv->last_output);
+    if (output.len > 0)
+        lii_buf_add(&inv->last_output, output.ptr, output.len);  /* without memory, the error has no output */
     return answer_post(inv, own, LI_OK);
+}
+
+li_status li_invocation_exit(li_invocation *inv, int32_t exit_status)
+{
+    return lii_invocation_exit_with(inv, exit_status, (li_slice){ NULL, 0 });
 }
 
 void li_invocation_simulate(li_invocation *inv, uint64_t duration_ns)

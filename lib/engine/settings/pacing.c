@@ -1,5 +1,6 @@
 /* pacing.c - li_jobs_set_priority and li_jobs_set_rate_limit. Unlike a function's other settings, these are not stored:
  * they divide the workers of one process. A consumer follows its function's limit through a lii_pacer. */
+#include "base/sends.h"
 #include "engine/settings/settings.h"
 
 enum { MAX_STARTS = 1000000 };
@@ -12,10 +13,17 @@ static li_status find_function(li_engine *engine, const char *name, li_function 
     return lii_find_unqualified(engine, name, LI_Z, function, err);
 }
 
+static li_status find_function_to_pace(li_engine *engine, const char *name, li_function **function, li_error *err)
+{
+    li_status status = find_function(engine, name, function, err);
+
+    return status == LI_OK ? lii_sends_check(engine->serial, "a function's setting", err) : status;
+}
+
 li_status li_jobs_set_priority(li_engine *engine, const char *name, int32_t priority, li_error *err)
 {
     li_function *function = NULL;
-    li_status status = find_function(engine, name, &function, err);
+    li_status status = find_function_to_pace(engine, name, &function, err);
 
     if (status != LI_OK)
         return status;
@@ -25,7 +33,7 @@ li_status li_jobs_set_priority(li_engine *engine, const char *name, int32_t prio
 li_status li_jobs_set_rate_limit(li_engine *engine, const char *name, int64_t n, uint64_t period_ms, li_error *err)
 {
     li_function *function = NULL;
-    li_status status = find_function(engine, name, &function, err);
+    li_status status = find_function_to_pace(engine, name, &function, err);
 
     if (status != LI_OK)
         return status;

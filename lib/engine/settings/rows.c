@@ -5,6 +5,7 @@
  * changes settings meanwhile; a callback of the store's queue that wants to, waits for the operation alone. */
 #include <stdio.h>
 
+#include "base/sends.h"
 #include "base/shared.h"
 #include "engine/base/calls.h"
 #include "engine/invocation/poll.h"
@@ -243,11 +244,13 @@ static void add_tombstone_removals(rows *r, const li_function *function)
 
 li_status lii_settings_function_locked(li_function *function, const lii_function_row *row, li_error *err)
 {
-    li_status status;
+    li_status status = LI_OK;
     rows r;
 
-    if (!function->engine->store_is_given)
-        return LI_OK;
+    if (lii_function_exists_locked(function))    /* a child process may add a function for its own calls */
+        status = lii_sends_check(function->engine->serial, "a function's setting", err);
+    if (status != LI_OK || !function->engine->store_is_given)
+        return status;
     rows_init(&r, function->engine);
     add_function(&r, function, row);
     if (!lii_function_exists_locked(function))
@@ -329,10 +332,11 @@ li_status lii_settings_alias_locked(li_function *function, const lii_alias *alia
 
 li_status lii_settings_config_locked(li_function *function, const char *qualifier, const lii_event_config *config, li_error *err)
 {
+    li_status status = lii_sends_check(function->engine->serial, "a function's setting", err);
     rows r;
 
-    if (!function->engine->store_is_given)
-        return LI_OK;
+    if (status != LI_OK || !function->engine->store_is_given)
+        return status;
     rows_init(&r, function->engine);
     if (config)
         add_config(&r, function, qualifier, config);

@@ -450,7 +450,7 @@ li_status lii_stream_put(li_local_stream *s, lii_shard *shard, const lii_stream_
 {
     uint64_t *last = s->kind->is_topic ? &shard->sequence : &s->sequence;
     lii_stream_record *r;
-    li_status status = lii_sends_check("a record", NULL);
+    li_status status = lii_sends_check(lii_engine_serial(s->engine), "a record", NULL);
 
     if (status != LI_OK)
         return status;

@@ -4,6 +4,7 @@
 #include "support/wait.h"
 
 #include <signal.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <lambdainvoke/process.h>
@@ -47,6 +48,151 @@ static int32_t obey(li_invocation *invocation, void *environment, void *user)
     return li_invocation_respond(invocation, text, LI_Z) == LI_OK ? LI_DONE : LI_FAILED;
 }
 
+static int32_t respond_with(li_invocation *invocation, const char *text)
+{
+    return li_invocation_respond(invocation, text, LI_Z) == LI_OK ? LI_DONE : LI_FAILED;
+}
+
+/* Makes the call that the payload names, on the child's engine. */
+static li_status hand_in_work(li_engine *own, const char *what, li_error *err)
+{
+    li_trigger_spec schedule = LI_TRIGGER_SPEC_INIT;
+
+    schedule.kind = li_z("schedule");
+    schedule.function = li_z("job");
+    schedule.options = li_z("{\"expression\":\"rate(1 hour)\"}");
+    if (strstr(what, "event"))
+        return li_invoke_event(own, "job", LI_Z, "{}", LI_Z, NULL, NULL, err);
+    if (strstr(what, "other"))
+        return li_invoke_event(own, "f", LI_Z, "{}", LI_Z, NULL, NULL, err);
+    if (strstr(what, "message"))
+        return li_message_send(own, "orders", "m", err);
+    if (strstr(what, "schedule"))
+        return li_trigger_add(own, &schedule, NULL, err);
+    if (strstr(what, "mapping"))
+        return li_function_on_queue(own, "job", "orders", NULL, err);
+    if (strstr(what, "pause"))
+        return li_function_pause(own, "job", LI_Z, err);
+    if (strstr(what, "limit"))
+        return li_function_set_option(own, "job", LI_OPTION_CONCURRENCY, 1, NULL, err);
+    if (strstr(what, "retries"))
+        return li_function_set_option(own, "job", LI_OPTION_RETRIES, 1, NULL, err);
+    if (strstr(what, "rate"))
+        return li_jobs_set_rate_limit(own, "job", 1, 1000, err);
+    return li_jobs_set_priority(own, "job", 1, err);
+}
+
+static int32_t report_work(li_invocation *invocation, li_engine *own, const char *what)
+{
+    li_error err = LI_ERROR_INIT;
+    li_status status = hand_in_work(own, what, &err);
+    char text[1000];
+
+    snprintf(text, sizeof text, "%s: %s", li_status_name(status), err.text);
+    return respond_with(invocation, text);
+}
+
+static int32_t run_job(li_invocation *invocation, void *environment, void *user);
+
+static li_engine *new_job_engine(void)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+    li_engine *own;
+
+    options.logger = li_worker_logger();
+    spec.name = li_z("job");
+    spec.handler = run_job;
+    spec.timeout_ms = 1; /* only the parent's timeout applies */
+    if (li_engine_new(&own, &options, NULL) != LI_OK || li_function_register(own, &spec, NULL, NULL) != LI_OK)
+        exit(1);
+    if (li_local_queue_add(own, "orders", NULL, 0, NULL) != LI_OK)
+        exit(1);
+    return own;
+}
+
+static int32_t report_second_engine(li_invocation *invocation, const char *what)
+{
+    li_engine *second = new_job_engine();
+    int32_t verdict = report_work(invocation, second, what);
+
+    li_engine_discard(second);
+    return verdict;
+}
+
+static int32_t report_context(li_invocation *invocation)
+{
+    char text[200];
+
+    usleep(5000); /* longer than the child's own timeout */
+    snprintf(text, sizeof text, "attempt %u, %u MB, %s, cancelled %d", li_invocation_get_attempt(invocation),
+             li_invocation_get_memory_mb(invocation),
+             li_invocation_remaining_ms(invocation) > 600000 ? "long" : "short",
+             li_invocation_is_cancelled(invocation));
+    li_invocation_fail(invocation, "Context", text);
+    return LI_FAILED;
+}
+
+/* The handler of the function "job". */
+static int32_t run_job(li_invocation *invocation, void *environment, void *user)
+{
+    size_t len;
+    const char *payload = li_invocation_get_payload(invocation, &len);
+    char what[100];
+
+    (void)environment, (void)user;
+    snprintf(what, sizeof what, "%.*s", (int)len, payload);
+    if (strstr(what, "second"))
+        return report_second_engine(invocation, what);
+    if (strstr(what, "send"))
+        return report_work(invocation, li_invocation_get_engine(invocation), what);
+    if (strstr(what, "context"))
+        return report_context(invocation);
+    if (strstr(what, "snooze"))
+        return respond_with(invocation, li_status_name(li_invocation_snooze(invocation, 7000000)));
+    if (strstr(what, "retry_after"))
+        return li_invocation_retry_after(invocation, 9000000) == LI_OK ? LI_FAILED : LI_DONE;
+    if (strstr(what, "no_retry"))
+        return li_invocation_no_retry(invocation) == LI_OK ? LI_FAILED : LI_DONE;
+    if (strstr(what, "stdin"))
+        return respond_with(invocation, getchar() == EOF ? "empty" : "not empty");
+    if (strstr(what, "sigterm"))
+        raise(SIGTERM);
+    for (int i = 0; i < 1000 && strstr(what, "chatter"); i++)
+        printf("line %d \u20ac\n", i);
+    if (strstr(what, "print"))
+        printf("no newline");
+    if (strstr(what, "exit"))
+        _exit(3);
+    return LI_DONE;
+}
+
+/* The messages of releases 0.2 to 0.8. This must never change. */
+typedef struct old_head {
+    uint64_t len[3];
+    li_id id;
+    int32_t function_error;
+    uint32_t reserved;
+} old_head;
+
+/* A child of those releases, which responds with its payload. */
+static int32_t run_old_child(void)
+{
+    old_head call;
+    char parts[4096];
+
+    while (recv(STDIN_FILENO, &call, sizeof call, MSG_WAITALL) == sizeof call) {
+        old_head answer = { .len = { call.len[0] } };
+        size_t len = call.len[0] + call.len[1] + call.len[2];
+
+        if (len > sizeof parts || recv(STDIN_FILENO, parts, len, MSG_WAITALL) != (ssize_t)len)
+            return 1;
+        send(STDIN_FILENO, &answer, sizeof answer, 0);
+        send(STDIN_FILENO, parts, answer.len[0], 0);
+    }
+    return 0;
+}
+
 int32_t run_as_worker(const char *function);
 
 int32_t run_as_worker(const char *function)
@@ -56,6 +202,10 @@ int32_t run_as_worker(const char *function)
     li_engine *engine;
     int32_t status;
 
+    if (strcmp(function, "old") == 0)
+        return run_old_child();
+    if (strcmp(function, "job") == 0)
+        return li_worker_main(new_job_engine(), function, LI_Z);
     options.logger = li_worker_logger();
     spec.name = li_z(function);
     spec.handler = obey;
@@ -96,16 +246,21 @@ static void teardown(void)
     li_processes_free(processes);
 }
 
-static const char *call(const char *payload)
+static const char *call_function(const char *function, const char *payload)
 {
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
-    static char answer[1000];
+    static char answer[2000];
 
     options.log_type = LI_LOG_TYPE_TAIL;
     options.client_context = li_z("{}");
-    ck_assert_int_eq(li_invoke(engine, "f", LI_Z, payload, LI_Z, &options, &result, NULL), LI_OK);
+    ck_assert_int_eq(li_invoke(engine, function, LI_Z, payload, LI_Z, &options, &result, NULL), LI_OK);
     snprintf(answer, sizeof answer, "%.*s", (int)result.payload_len, result.payload);
     return answer;
+}
+
+static const char *call(const char *payload)
+{
+    return call_function("f", payload);
 }
 
 START_TEST(test_a_handler_elsewhere_answers_as_one_here)
@@ -208,6 +363,199 @@ START_TEST(test_a_failed_record_fails_the_whole_batch_in_a_worker)
 }
 END_TEST
 
+/* ---- jobs */
+
+static void add_isolated(const char *name)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    spec.name = li_z(name);
+    spec.executor = &executor;
+    spec.memory_mb = 1024;
+    spec.timeout_ms = 900000;
+    ck_assert_int_eq(li_function_register(engine, &spec, NULL, NULL), LI_OK);
+}
+
+static void setup_jobs(void)
+{
+    const char *const arguments[] = { "/proc/self/exe", "--worker", NULL };
+
+    ck_assert_int_eq(li_processes_new(&processes, NULL), LI_OK);
+    ck_assert_int_eq(li_workers_new(processes, arguments, &executor, NULL), LI_OK);
+    ck_assert_int_eq(li_jobs_open(&engine, NULL, NULL, NULL, NULL, NULL), LI_OK);
+    add_isolated("job");
+}
+
+static void teardown_jobs(void)
+{
+    li_function_purge(engine, "job", LI_Z, NULL, 0, NULL, NULL);
+    teardown();
+}
+
+typedef struct seen_job {
+    int32_t state;
+    uint32_t attempts;
+    uint64_t wait_s;
+    char error[400];
+} seen_job;
+
+static void see_job(void *user, const li_job *job)
+{
+    seen_job *seen = user;
+
+    seen->state = job->state;
+    seen->attempts = job->attempts;
+    seen->wait_s = (job->due_ms - li_engine_now_ms(engine)) / 1000;
+    snprintf(seen->error, sizeof seen->error, "%s", job->error_message);
+}
+
+static seen_job run_and_see(const li_id *id)
+{
+    seen_job seen = { 0 };
+
+    li_engine_run_until_idle(engine, NULL);
+    ck_assert_int_eq(li_job_get(engine, id, see_job, &seen, NULL), LI_OK);
+    return seen;
+}
+
+static li_id send_job(const char *payload)
+{
+    li_id id;
+
+    ck_assert_int_eq(li_invoke_event(engine, "job", LI_Z, payload, LI_Z, NULL, &id, NULL), LI_OK);
+    return id;
+}
+
+static const char *const kinds_of_work[] = { "event", "message", "schedule", "mapping", "pause",
+                                             "limit", "retries", "rate",     "priority" };
+
+START_TEST(test_a_child_refuses_what_its_parent_would_not_get)
+{
+    char payload[40];
+
+    snprintf(payload, sizeof payload, "\"send %s\"", kinds_of_work[_i]);
+    check_contains(call_function("job", payload), "LI_E_NOTSUP");
+    check_contains(result.log_tail, "a handler in a child process cannot send");
+    snprintf(payload, sizeof payload, "\"second %s\"", kinds_of_work[_i]);
+    check_contains(call_function("job", payload), "LI_OK");
+}
+END_TEST
+
+START_TEST(test_a_send_to_a_function_of_the_parent_says_why_it_fails)
+{
+    check_contains(call_function("job", "\"send other\""), "a child process cannot send to");
+}
+END_TEST
+
+START_TEST(test_a_job_snoozes_in_a_child)
+{
+    li_id id = send_job("\"snooze\"");
+    seen_job seen = run_and_see(&id);
+
+    ck_assert_int_eq(seen.state, LI_JOB_SCHEDULED);
+    ck_assert_uint_gt(seen.wait_s, 6000);
+    ck_assert_uint_le(seen.wait_s, 7000);
+    id = send_job("{}"); /* the same child must not repeat the snooze */
+    li_engine_run_until_idle(engine, NULL);
+    ck_assert_int_eq(li_job_get(engine, &id, see_job, &seen, NULL), LI_E_NOT_FOUND);
+}
+END_TEST
+
+START_TEST(test_a_synchronous_call_cannot_snooze_in_a_child)
+{
+    ck_assert_str_eq(call_function("job", "\"snooze\""), "LI_E_STATE");
+}
+END_TEST
+
+START_TEST(test_a_job_chooses_its_retry_in_a_child)
+{
+    li_id id = send_job("\"retry_after\"");
+    seen_job seen = run_and_see(&id);
+
+    ck_assert_int_eq(seen.state, LI_JOB_RETRYING);
+    ck_assert_uint_gt(seen.wait_s, 8000);
+    ck_assert_uint_le(seen.wait_s, 9000);
+    id = send_job("\"no_retry\"");
+    ck_assert_int_eq(run_and_see(&id).state, LI_JOB_FAILED);
+}
+END_TEST
+
+START_TEST(test_a_child_has_the_attempt_deadline_and_memory_of_its_parent)
+{
+    li_id id = send_job("\"context\"");
+    seen_job seen = run_and_see(&id);
+
+    check_contains(seen.error, "attempt 1, 1024 MB, long, cancelled 0");
+    ck_assert_int_eq(li_job_run_now(engine, &id, NULL), LI_OK);
+    seen = run_and_see(&id);
+    check_contains(seen.error, "attempt 2, 1024 MB, long, cancelled 0");
+}
+END_TEST
+
+START_TEST(test_a_childs_standard_input_is_empty)
+{
+    ck_assert_str_eq(call_function("job", "\"stdin\""), "empty");
+}
+END_TEST
+
+START_TEST(test_a_child_outlasts_sigterm)
+{
+    ck_assert_str_eq(call_function("job", "\"sigterm\""), "null");
+}
+END_TEST
+
+START_TEST(test_printf_in_a_child_goes_to_the_log_of_its_call)
+{
+    call_function("job", "\"print\"");
+    check_contains(result.log_tail, "no newline");
+}
+END_TEST
+
+START_TEST(test_the_error_of_a_crash_ends_with_the_last_output_of_its_call)
+{
+    const char *error = call_function("job", "\"chatter exit\"");
+
+    check_contains(error, "exit status 3; last output: ");
+    check_contains(error, "line 998 \u20ac line 999 \u20ac\"}");
+    call_function("job", "\"chatter\"");
+    check_contains(call_function("job", "\"exit\""), "exit status 3\"}");
+}
+END_TEST
+
+START_TEST(test_a_child_of_release_0_8_keeps_working)
+{
+    add_isolated("old");
+    ck_assert_str_eq(call_function("old", "1"), "1");
+    ck_assert_str_eq(call_function("old", "[2]"), "[2]");
+}
+END_TEST
+
+START_TEST(test_a_child_serves_a_parent_of_release_0_8)
+{
+    const char *const arguments[] = { "/proc/self/exe", "--worker", "f", NULL };
+    li_process_options options = LI_PROCESS_OPTIONS_INIT;
+    old_head head = { .len = { 2 } };
+    li_process *process = NULL;
+    char response[400] = "";
+    int pair[2];
+
+    ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair), 0);
+    options.arguments = arguments;
+    options.environment = (const char *const *)environ;
+    options.input = pair[1];
+    ck_assert_int_eq(li_process_start(processes, &options, &process, NULL), LI_OK);
+    close(pair[1]);
+    ck_assert_int_eq(send(pair[0], &head, sizeof head, 0), sizeof head);
+    ck_assert_int_eq(send(pair[0], "{}", 2, 0), 2);
+    ck_assert_int_eq(recv(pair[0], &head, sizeof head, MSG_WAITALL), sizeof head);
+    ck_assert_uint_lt(head.len[0], sizeof response);
+    ck_assert_int_eq(recv(pair[0], response, head.len[0], MSG_WAITALL), (ssize_t)head.len[0]);
+    check_contains(response, "{\"calls\":1,");
+    li_process_free(process);
+    close(pair[0]);
+}
+END_TEST
+
 Suite *suite_workers(void)
 {
     Suite *suite = suite_create("workers");
@@ -222,6 +570,23 @@ Suite *suite_workers(void)
     tcase_add_test(tcase, test_inv_143_a_hanging_handler_is_killed_at_its_time_out);
     tcase_add_test(tcase, test_inv_143_a_program_that_does_not_read_its_event_is_killed_at_its_time_out);
     tcase_add_test(tcase, test_a_failed_record_fails_the_whole_batch_in_a_worker);
+    suite_add_tcase(suite, tcase);
+
+    tcase = tcase_create("jobs");
+    tcase_add_checked_fixture(tcase, setup_jobs, teardown_jobs);
+    tcase_add_loop_test(tcase, test_a_child_refuses_what_its_parent_would_not_get, 0,
+                        sizeof kinds_of_work / sizeof kinds_of_work[0]);
+    tcase_add_test(tcase, test_a_send_to_a_function_of_the_parent_says_why_it_fails);
+    tcase_add_test(tcase, test_a_job_snoozes_in_a_child);
+    tcase_add_test(tcase, test_a_synchronous_call_cannot_snooze_in_a_child);
+    tcase_add_test(tcase, test_a_job_chooses_its_retry_in_a_child);
+    tcase_add_test(tcase, test_a_child_has_the_attempt_deadline_and_memory_of_its_parent);
+    tcase_add_test(tcase, test_a_childs_standard_input_is_empty);
+    tcase_add_test(tcase, test_a_child_outlasts_sigterm);
+    tcase_add_test(tcase, test_printf_in_a_child_goes_to_the_log_of_its_call);
+    tcase_add_test(tcase, test_the_error_of_a_crash_ends_with_the_last_output_of_its_call);
+    tcase_add_test(tcase, test_a_child_of_release_0_8_keeps_working);
+    tcase_add_test(tcase, test_a_child_serves_a_parent_of_release_0_8);
     suite_add_tcase(suite, tcase);
     return suite;
 }
