@@ -14,6 +14,7 @@ MODULES_SRC := $(foreach m,$(MODULE_DIRS),$(call example_src,$(m)))
 $(foreach e,$(EXAMPLES_MADE),$(eval $(O)/examples/$(e): $(call objects,$(call example_src,$(e))) $(CORE_SO)))
 $(O)/examples/host: $(O)/liblambdainvoke-api.so
 $(O)/examples/consumer: $(call part_so,kafka amqp aws)
+$(O)/examples/isolated: $(call part_so,sqlite postgres)
 $(EXAMPLE_PROGS):
 	$(call say,LD,$@)
 	$(Q)mkdir -p $(@D) && $(if $(call example_is_cxx,$(@F)),$(LINK_CXX),$(LINK)) $(RPATH_UP) -o $@ $(filter %.o,$^) $(filter %.so,$^) \

@@ -5,8 +5,8 @@
 
 scripts = $(patsubst tests/%.sh,%,$(sort $(wildcard tests/$(1)/*.sh)))
 SUITE_JOBS := $(addprefix suite/,$(SUITES))
-# examples/bootstrap, host and consumer run until they are stopped, so integration/example_* run them. examples/lmdb needs arguments, so integration/lmdb runs it.
-PROGRAM_JOBS := $(patsubst $(O)/tests/%,program/%,$(OTHER_TESTS) $(FUZZ_TESTS)) $(patsubst $(O)/examples/%,example/%,$(filter-out %/bootstrap %/host %/consumer %/lmdb,$(EXAMPLE_PROGS)))
+# examples/bootstrap, host, consumer and isolated run until they are stopped, so integration/example_* run them. examples/lmdb needs arguments, so integration/lmdb runs it.
+PROGRAM_JOBS := $(patsubst $(O)/tests/%,program/%,$(OTHER_TESTS) $(FUZZ_TESTS)) $(patsubst $(O)/examples/%,example/%,$(filter-out %/bootstrap %/host %/consumer %/isolated %/lmdb,$(EXAMPLE_PROGS)))
 # The scripts of integration/ are in folders by subject, which are not a part of their jobs' names.
 INTEGRATION_SCRIPTS := $(call scripts,integration) $(call scripts,integration/*)
 INTEGRATION_JOBS := $(sort $(addprefix integration/,$(notdir $(INTEGRATION_SCRIPTS))))
