@@ -11,11 +11,12 @@
 #include "storage/postgres/postgres.h"
 
 enum {
-    FIRST_WAIT_MS = 20, /* long enough for the commit of another process that sends the same key */
-    RETRY_WAIT_MS = 1,  /* the shortest lock timeout, because 0 means none */
-    LAST_WAIT_MS = 500, /* for all puts together, when the engine is freed */
-    ROUND_MS = 100,     /* between two tries of one put, unless ... */
-    RETRY_SHARE = 10,   /* ... a pause would be shorter than so many times the try before it */
+    FIRST_WAIT_MS = 20,   /* long enough for the commit of another process that sends the same key */
+    RETRY_WAIT_MS = 1,    /* the shortest lock timeout, because 0 means none */
+    LAST_WAIT_MS = 500,   /* for all puts together, when the engine is freed */
+    ROUND_MS = 100,       /* between two tries of one put, unless ... */
+    RETRY_SHARE = 10,     /* ... a pause would be shorter than so many times the try before it */
+    PAUSE_MOST_MS = 1000, /* a try also lasts long if a table is locked, which says nothing about the next */
     WARNING_MS = 10000
 };
 
@@ -62,7 +63,7 @@ static void hold_locked(lii_pg *q, lii_pg_request *r, uint64_t took_ms)
     LII_LIST_ADD(q->locked.held.first, q->locked.held.last, r);
     if (r == q->locked.held.retried) {
         uint64_t share_ms = ROUND_MS / q->locked.held.n;
-        uint64_t least_ms = RETRY_SHARE * took_ms;
+        uint64_t least_ms = RETRY_SHARE * took_ms < PAUSE_MOST_MS ? RETRY_SHARE * took_ms : PAUSE_MOST_MS;
 
         plan_retry_locked(q, share_ms > least_ms ? share_ms : least_ms);
         return;
