@@ -283,9 +283,9 @@ typedef struct li_queue_ops {
      * may use the whole reservation. Since 0.2. */
     void (*borrow)(void *self, const char *function, uint64_t reserved, uint64_t timeout_ms);
 
-    /* A clean shutdown has reached its deadline, and the process may exit while handlers run. Undo the effect of start for all leases
-     * that are held, so that they do not add to lost_starts. The leases stay valid. The engine calls flush next. NULL: the queue does
-     * not count lost starts. Since 0.3. */
+    /* The process may exit or be killed while handlers run. Undo the effect of start for all held leases, so that they do not add to lost_starts.
+     * The leases stay valid. The engine calls it when a drain or stop begins, after each start from then on, and at the deadline, where flush
+     * follows. Any thread may call it, and it must not wait long. NULL: the queue does not count lost starts. Since 0.3. */
     void (*interrupt)(void *self);
 
     /* Implements li_engine_abandon, in a child of fork, possibly more than once. Close what the child has inherited, without writing and

@@ -38,6 +38,8 @@ typedef struct lii_sharing_ops {
     int (*is_superseded)(void *self, uint64_t token);
     /* Whether the event of this lease already had a successor when it was taken. It does not ask the database. */
     int (*has_successor)(void *self, uint64_t token);
+    /* Like li_queue_ops.interrupt, but a thread of the queue waits for the database. */
+    void (*interrupt_soon)(void *self);
     /* A shutdown must end at this time of lii_os_now_ns, after which the queue waits only briefly for the database. 0: the
      * shutdown has returned. The queue is then brief again when the engine is freed. It takes no lock. */
     void (*set_deadline)(void *self, uint64_t deadline_ns);

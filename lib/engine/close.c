@@ -200,6 +200,7 @@ static int is_on_own_thread_locked(const li_engine *engine)
     return 0;
 }
 
+/* Opens the lock for a moment. */
 static void refuse_new_work_locked(li_engine *engine)
 {
     if (lii_phase(engine) >= LII_PHASE_STOPPING)
@@ -209,6 +210,7 @@ static void refuse_new_work_locked(li_engine *engine)
     else
         atomic_store(&engine->phase, LII_PHASE_STOPPING);
     pthread_cond_broadcast(&engine->changed); /* for li_next */
+    lii_stop_excuse_running_locked(engine);
 }
 
 li_status li_engine_close(li_engine *engine, uint64_t grace_ms, li_interruptible may_interrupt, void *user)

@@ -257,6 +257,13 @@ void lii_stop_prepare_for_exit(li_engine *engine)
     lii_loss_flush(engine);
 }
 
+void lii_stop_excuse_running_locked(li_engine *engine)
+{
+    pthread_mutex_unlock(&engine->lock);
+    lii_call_interrupt_soon(engine);
+    pthread_mutex_lock(&engine->lock);
+}
+
 /* Opens the lock for a moment. */
 static void give_back_locked(li_engine *engine)
 {
@@ -290,6 +297,7 @@ li_status li_engine_drain(li_engine *engine)
         atomic_store(&engine->phase, LII_PHASE_DRAINING);
         lii_lanes_wake_locked(engine);
         lii_offers_review_locked(engine);
+        lii_stop_excuse_running_locked(engine);
         give_back_locked(engine);
         drain_mappings_locked(engine);
     }
@@ -337,8 +345,10 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_
 
     pthread_mutex_lock(&engine->lock);
     is_threaded = atomic_load(&engine->is_threaded);
-    if (is_threaded && lii_phase(engine) < LII_PHASE_STOPPING)
+    if (is_threaded && lii_phase(engine) < LII_PHASE_STOPPING) {
         lii_stop_begin_locked(engine);
+        lii_stop_excuse_running_locked(engine);
+    }
     if (lii_phase(engine) == LII_PHASE_RUNNING || lii_inside(engine)) {
         pthread_mutex_unlock(&engine->lock);
         if (!lii_inside(engine) && deadline_ms > 0)

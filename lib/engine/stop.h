@@ -10,6 +10,10 @@ enum { LII_STOP_POLL_MS = 5 };
 /* Makes an engine with workers refuse new work. */
 void lii_stop_begin_locked(li_engine *engine);
 
+/* Tells the queue that the running events will not have crashed the process. Call it after the engine has left
+ * LII_PHASE_RUNNING. It opens the lock for a moment. */
+void lii_stop_excuse_running_locked(li_engine *engine);
+
 /* li_engine_stop without its checks and its report. While it waits for workers, it calls keeps_waiting_locked, which
  * may be NULL. That function may open the lock, and ends the wait early by returning 0. */
 li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_locked)(void *user), void *user);

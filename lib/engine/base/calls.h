@@ -78,11 +78,23 @@ static inline li_status lii_call_extend(li_engine *engine, uint64_t token, uint6
     return status;
 }
 
+/* A process that was asked to end has not crashed, even if it is killed before its handlers have finished. */
+static inline void lii_call_interrupt_soon(li_engine *engine)
+{
+    if (engine->sharing.ops)
+        engine->sharing.ops->interrupt_soon(engine->sharing.self);
+    else if (engine->queue_ops.interrupt)
+        engine->queue_ops.interrupt(engine->queue);
+}
+
+/* The phase is read after the start, so that this call and the beginning of a stop cannot miss each other. */
 static inline void lii_call_start(li_engine *engine, uint64_t token, uint32_t starts)
 {
     lii_outage_begin_call(&engine->outages.queue, LII_METHOD_START);
     engine->queue_ops.start(engine->queue, token, starts);
     lii_outage_end_call(&engine->outages.queue, LII_METHOD_START);
+    if (lii_phase(engine) != LII_PHASE_RUNNING)
+        lii_call_interrupt_soon(engine);
 }
 
 static inline void lii_call_flush(li_engine *engine)

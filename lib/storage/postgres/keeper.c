@@ -482,6 +482,8 @@ static li_status give_sign(lii_pg *q, heartbeat *h)
         lii_pg_forget_stalls_locked(q);
     if (status != LI_OK && !q->keep.conn) /* it can no longer be confirmed */
         q->locked.obstacle[0] = '\0';
+    if (status == LI_OK && !is_gone)
+        lii_pg_note_presence_locked(q, asked_ms);
     if (is_gone)
         q->locked.id = 0;
     else if (status == LI_OK && asked_ms > q->locked.alive_ms)
@@ -491,6 +493,8 @@ static li_status give_sign(lii_pg *q, heartbeat *h)
         note_outage(q, &err);
     if (status == LI_OK && was_down)
         note_recovery(q);
+    if (is_gone)
+        lii_pg_excuse_absence(q);
     if (is_gone && register_host(q, &is_taken, NULL) == LI_OK)
         lii_pg_note(
             q, LI_QUEUE_NOTE_STATE, NULL, NULL,

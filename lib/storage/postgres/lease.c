@@ -57,6 +57,7 @@ void lii_pg_lease_end_locked(lii_pg *q, lii_pg_event *e)
 
     LII_ASSERT(q->locked.slots[e->slot].event == e); /* so a repeated ack or delay finds no lease */
     LII_ASSERT(lane->leased > 0 && (e->prev || lane->leases == e));
+    lii_pg_note_lease_end_locked(q, e);
     if (e->prev)
         e->prev->next = e->next;
     else

@@ -1,7 +1,10 @@
 /* link.c - a connection: a transaction's statements go out together, and their results are awaited until a deadline. */
+#include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/redact.h"
 #include "storage/postgres/postgres.h"
@@ -197,6 +200,32 @@ static int is_connection_limit(const char *text)
     return strstr(text, "too many connections") || strstr(text, "too many clients") || strstr(text, "connection slots");
 }
 
+/* libpq's message does not always show this, for example if it could not resolve a name. */
+static int lacks_descriptors(void)
+{
+    int fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0)
+        return errno == EMFILE || errno == ENFILE;
+    close(fd);
+    return 0;
+}
+
+/* The server may close an idle connection, as idle_session_timeout does. A statement on it would have an unknown outcome.
+ * The first read gets the server's last message, and the second the end. */
+static int is_still_connected(lii_pg_link *link)
+{
+    enum { IDLE_MS = 100, READS = 2 };
+    uint64_t now_ms = lii_pg_clock_ms();
+    int was_idle = now_ms - link->used_ms >= IDLE_MS;
+
+    link->used_ms = now_ms;
+    for (int i = 0; i < READS && was_idle && link->conn; i++)
+        if (!PQconsumeInput(link->conn))
+            return 0;
+    return PQstatus(link->conn) == CONNECTION_OK;
+}
+
 li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
 {
     /* What stands before the URI is a default, what stands behind it always holds. */
@@ -214,13 +243,13 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
         return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0,
                         "%s: the database cannot be reached, or a table is locked", q->place);
     }
-    if (link->conn && PQstatus(link->conn) == CONNECTION_OK && link->generation == atomic_load(&q->generation))
+    if (is_still_connected(link) && link->generation == atomic_load(&q->generation))
         return LI_OK;
     lii_pg_disconnect(link);
     /* Others have just waited for it. The keeper tries anyway, because its error goes into the log. */
     if (link->failed_ms && lii_pg_clock_ms() - link->failed_ms < LII_PG_AGAIN_MS && !lii_pg_is_keeper())
         return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: %s", q->place,
-                        link->is_over_limit ? "too many connections" : "not connected to the database");
+                        link->is_over_limit ? "too many connections or open files" : "not connected to the database");
     link->generation = atomic_load(&q->generation);
     link->conn = lii_pg_dial(q, names, values);
     link->is_over_limit = is_connection_limit(PQerrorMessage(link->conn));
@@ -236,6 +265,8 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
         return LI_OK;
     }
     link->failed_ms = lii_pg_clock_ms();
+    if (lacks_descriptors())
+        link->is_over_limit = 1;
     why = reason_of(link->conn ? PQerrorMessage(link->conn) : "out of memory");
     if (PQstatus(link->conn) != CONNECTION_BAD)
         why = lii_slice("timeout expired", LI_Z);

@@ -53,6 +53,7 @@ static void destroy(lii_pg *q)
     }
     for (i = 0; i < LII_PG_N_SQL; i++)
         lii_free(&allocator, q->sql[i]);
+    lii_buf_fini(&q->locked.absent_leases);
     lii_table_fini(&q->locked.names);
     lii_pg_forget_rows_locked(q);
     lii_pg_following_free(q);
@@ -95,6 +96,7 @@ static lii_pg *make(const li_allocator *allocator)
     q->ttl_ms = 5000;
     lii_crc_words_make(&q->crc, LII_CRC_32);
     atomic_init(&q->refs, 1);
+    lii_buf_init(&q->locked.absent_leases, &q->allocator);
     lii_table_init(&q->locked.names, &q->allocator);
     lii_table_init(&q->locked.rows, &q->allocator);
     lii_table_init(&q->following.keys, &q->allocator);

@@ -17,6 +17,7 @@
  *   lanes.c    lanes, and what is in them
  *   keeper.c   heartbeats, dead hosts and maintenance
  *   pulse.c    heartbeats while the keeper waits for a slow query
+ *   excuse.c   events of a process that stops or was paused do not count as crashes
  *   reconcile.c   compares the host's leases with the table's after a gap
  *   watch.c    the keeper's thread, which also notices the events and settings of other hosts
  *   clock.c    converts between the host's clock and the database's
@@ -98,7 +99,7 @@ enum {
     X(COUNT_STATES) X(LIST_NEW) X(LIST_RETRYING) X(LIST_RUNNING) X(GET_EVENT) X(COUNT_FAILED) X(LIST_FAILED) \
     X(FIND_UNIQUE) X(COUNT_ASIDE) X(LIST_ASIDE) X(REMOVE_ASIDE) X(FREE_STRANDED) X(SUPERSEDED) X(AWAIT_TABLES) \
     X(OLD_TAKE) X(OLD_SUPERSEDED) \
-    X(OBSTACLE) X(LOCKED_ROWS)
+    X(OBSTACLE) X(LOCKED_ROWS) X(EXCUSE)
 #define LII_PG_SQL_ENUM(name) LII_PG_##name,
 enum { LII_PG_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_MESSAGE_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_N_SQL };
 
@@ -117,8 +118,9 @@ typedef struct lii_pg_link {
     uint64_t n_opened;                 /* connections so far: another number means that there was a gap */
     uint64_t generation;               /* of lii_pg, when this connection was opened */
     int is_doubted;                    /* the server said that a commit may not have reached its standby */
-    int is_over_limit;                 /* the last attempt to connect met a connection limit */
+    int is_over_limit;                 /* the last attempt to connect met a limit of connections or descriptors */
     int is_locked_out;                 /* the last transaction ended with a lock timeout */
+    uint64_t used_ms;                  /* monotonic: when it was last needed */
     uint64_t failed_ms;                /* monotonic: when connecting failed last; 0: it did not */
     uint32_t n_unread;                 /* results of statements that were sent and not waited for */
     uint8_t is_prepared[LII_PG_N_SQL]; /* the statements that this connection has */
@@ -201,12 +203,14 @@ struct lii_pg_event {
     uint32_t slot;
     uint8_t lost;
     uint8_t outcome;
-    uint8_t change;        /* LII_PG_ENDED, …; 0: leased */
-    uint8_t is_marked;     /* the take has already counted its start in the row */
-    uint8_t is_started;    /* its handler was entered during this lease */
-    uint8_t is_superseded; /* its row is due again, or has a newer lease */
-    uint8_t has_successor; /* when it was taken */
-    struct {               /* as in li_outcome; state 0: it has not failed */
+    uint8_t change;         /* LII_PG_ENDED, …; 0: leased */
+    uint8_t is_marked;      /* the take has already counted its start in the row */
+    uint8_t is_started;     /* its handler was entered during this lease */
+    uint8_t is_superseded;  /* its row is due again, or has a newer lease */
+    uint8_t is_interrupted; /* excuse.c: its row is not to count this start */
+    uint8_t was_absent;     /* excuse.c has noted this lease */
+    uint8_t has_successor;  /* when it was taken */
+    struct {                /* as in li_outcome; state 0: it has not failed */
         uint8_t state;
         uint8_t condition;
         uint8_t drop_reason;
@@ -385,9 +389,10 @@ struct lii_pg {
         atomic_int is_silent; /* a wait has ended after the deadline, and nothing has come since it began */
     } ending;
 
-    atomic_int suspects_lock; /* a statement had a lock timeout (stall.c) */
-    atomic_int was_denied;    /* a statement was, and stall.c has not yet seen all privileges */
-    atomic_ullong generation; /* grows when the database was read-only or silent; older connections are replaced */
+    atomic_int owes_interruptions; /* excuse.c */
+    atomic_int suspects_lock;      /* a statement had a lock timeout (stall.c) */
+    atomic_int was_denied;         /* a statement was, and stall.c has not yet seen all privileges */
+    atomic_ullong generation;      /* grows when the database was read-only or silent; older connections are replaced */
 
     lii_pg_link commit;   /* whoever has the turn */
     lii_pg_link take;     /* takes, questions */
@@ -457,6 +462,7 @@ struct lii_pg {
         size_t n_gone;
         uint64_t lost_takes[LII_PG_LOST_TAKES]; /* leases whose answer did not come */
         size_t n_lost_takes;
+        lii_buf absent_leases; /* excuse.c: those that other hosts may have taken over */
         lii_pg_stall stalls[LII_PG_KINDS_OF_WORK];
         char obstacle[200];       /* a locked table or a missing privilege; "": none is known */
         char trouble[200];        /* why the last heartbeat failed; "": it did not */
@@ -740,6 +746,14 @@ void lii_pg_beat_call(lii_pg *q, lii_pg_call *call, lii_buf *running); /* the ca
 /* ---- pulse.c; with keep.lock */
 void lii_pg_pulse(lii_pg *q, uint64_t waited_ms); /* sends a heartbeat if one is late */
 int lii_pg_has_pulse(const lii_pg *q);            /* such a heartbeat has just been written */
+
+/* ---- excuse.c */
+void lii_pg_interrupt(void *self);          /* li_queue_ops.interrupt */
+void lii_pg_interrupt_soon(void *self);     /* lii_sharing_ops.interrupt_soon */
+void lii_pg_store_interruptions(lii_pg *q); /* those of that call; with keep.lock */
+void lii_pg_note_lease_end_locked(lii_pg *q, lii_pg_event *e);
+void lii_pg_note_presence_locked(lii_pg *q, uint64_t asked_ms); /* a heartbeat of that time has found this host alive */
+void lii_pg_excuse_absence(lii_pg *q);                          /* one has found it dead; with keep.lock */
 
 /* ---- reconcile.c; with keep.lock */
 void lii_pg_reconcile(lii_pg *q);

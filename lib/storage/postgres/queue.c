@@ -341,6 +341,7 @@ static void queue_start(void *self, uint64_t token, uint32_t starts)
         is_suspect = e->lost > 0;
         e->is_marked = 0;
         e->is_started = 1;
+        e->is_interrupted = 0;
         lii_pg_add_number(&calls[1], e->key);
         lii_pg_add_number(&calls[1], e->lease);
         lii_pg_add_number(&calls[1], starts < 255 ? starts : 255);
@@ -355,45 +356,6 @@ static void queue_start(void *self, uint64_t token, uint32_t starts)
         lii_pg_ask(q, &q->starts, calls, 2, results, NULL);
     pthread_mutex_unlock(&q->starts.lock);
     lii_pg_clear(results, 2);
-}
-
-/* The process may exit next, so this waits for the database, but only briefly. A handler that fails later counts its
- * start again, because queue_delay writes the whole count. */
-static void queue_interrupt(void *self)
-{
-    enum { PATIENCE_MS = 1000, N_ARRAYS = 3 };
-    lii_pg *q = self;
-    lii_pg_call calls[2];
-    PGresult *results[2];
-    lii_buf arrays[N_ARRAYS];
-
-    for (int i = 0; i < N_ARRAYS; i++)
-        lii_buf_init(&arrays[i], &q->allocator);
-    lii_pg_arrays_begin(arrays, "nnn");
-    pthread_mutex_lock(&q->lock);
-    for (uint32_t i = 1; i < q->locked.n_slots; i++) {
-        lii_pg_event *e = q->locked.slots[i].event;
-
-        if (!e)
-            continue;
-        e->is_marked = 0;
-        lii_pg_array_add_number(&arrays[0], e->key);
-        lii_pg_array_add_number(&arrays[1], e->lease);
-        lii_pg_array_add_number(&arrays[2], e->header.starts);
-    }
-    pthread_mutex_unlock(&q->lock);
-    lii_pg_call_init(&calls[0], LII_PG_QUICKLY);
-    lii_pg_call_init(&calls[1], LII_PG_INTERRUPT);
-    for (int i = 0; i < N_ARRAYS; i++)
-        lii_pg_add_array(&calls[1], &arrays[i]);
-    pthread_mutex_lock(&q->starts.lock);
-    q->starts.answer_ms = PATIENCE_MS;
-    lii_pg_ask(q, &q->starts, calls, 2, results, NULL);
-    q->starts.answer_ms = LII_PG_ANSWER_MS;
-    pthread_mutex_unlock(&q->starts.lock);
-    lii_pg_clear(results, 2);
-    for (int i = 0; i < N_ARRAYS; i++)
-        lii_buf_fini(&arrays[i]);
 }
 
 /* ---- counts */
@@ -510,6 +472,7 @@ static const lii_sharing_ops sharing_ops = {
     .find_unique = lii_pg_find_unique,
     .is_superseded = queue_is_superseded,
     .has_successor = queue_has_successor,
+    .interrupt_soon = lii_pg_interrupt_soon,
     .set_deadline = lii_pg_set_deadline,
     .count_unstored = lii_pg_count_unstored,
 };
@@ -674,7 +637,7 @@ const li_queue_ops lii_pg_queue_ops = { sizeof(li_queue_ops),
                                         NULL,
                                         lii_pg_check,
                                         lii_pg_borrow,
-                                        queue_interrupt,
+                                        lii_pg_interrupt,
                                         NULL,
                                         lii_pg_count_states,
                                         lii_pg_list,

@@ -37,6 +37,7 @@
     " WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane = $2::bigint AND due <= $3::bigint " \
     "AND (due, key) >= ($4::bigint, $5::bigint) AND " IS_FREE("$7", "$8") " ORDER BY due, key LIMIT $6::bigint " \
     "FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS
+#define IS_UNLOCKED(keys) "e.key = ANY(ARRAY(SELECT key FROM @.event WHERE key = ANY(" keys "::bigint[]) FOR UPDATE SKIP LOCKED))"
 #define HELD_LEASES "SELECT h.slot, h.lease FROM unnest($1::bigint[], $2::bigint[], $3::uuid[], $4::bigint[]) AS h (key, lease, id, slot) "
 /* After a failover, another event may have the same key. A lease under an earlier number of this host is free. */
 #define LOST_LEASES HELD_LEASES "JOIN @.event e USING (key, id) WHERE h.slot > 0 AND (e.lease <> h.lease OR h.lease >> 40 <> $5::bigint)"
@@ -251,7 +252,12 @@ static const char *const texts[LII_PG_N_SQL] = {
         "UPDATE @.event e SET is_entered = false, starts = CASE WHEN e.outcome = 0 AND NOT EXISTS (SELECT FROM @.setting "
         "WHERE tab = 'durable' AND key = uuid_send(e.id) OFFSET 0) THEN h.starts ELSE e.starts END "
         "FROM unnest($1::bigint[], $2::bigint[], $3::bigint[]) AS h (key, lease, starts) "
-        "WHERE e.key = ANY($1::bigint[]) AND e.key = h.key AND e.lease = h.lease",
+        "WHERE " IS_UNLOCKED("$1") " AND e.key = h.key AND e.lease = h.lease",
+    /* A row that has another lease by now was taken, and that take has counted a lost start. */
+    [LII_PG_EXCUSE] = "UPDATE @.event e SET is_entered = e.is_entered AND e.lease <> h.lease, "
+                      "lost = e.lost - (e.lost > 0 AND e.lease <> h.lease)::int "
+                      "FROM unnest($1::bigint[], $2::bigint[], $3::uuid[]) AS h (key, lease, id) "
+                      "WHERE " IS_UNLOCKED("$1") " AND e.key = h.key AND e.id = h.id",
     [LII_PG_START] =
         "UPDATE @.event SET starts = $3::bigint, is_entered = true WHERE key = $1::bigint AND lease = $2::bigint",
     [LII_PG_GET] =

@@ -291,6 +291,7 @@ static void *keeper_main(void *user)
         lii_pg_held_retry(q);
         lii_pg_beat(q);
         pthread_mutex_lock(&q->keep.lock);
+        lii_pg_store_interruptions(q);
         listen_if_useful(q);
         if (lii_pg_runs_events(q) && lii_pg_clock_ms() >= q->watching.look_ms)
             poll_database(q);

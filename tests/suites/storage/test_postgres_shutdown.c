@@ -177,6 +177,131 @@ START_TEST(test_dur_4_the_event_of_an_execution_that_outlasts_the_deadline_keeps
 }
 END_TEST
 
+/* ---- a kill during the stop */
+
+static void begin_drain(void)
+{
+    ck_assert_int_eq(li_engine_drain(jobs), LI_E_BUSY);
+}
+
+static void begin_stop(void)
+{
+    ck_assert_int_eq(li_engine_stop(jobs, 0, NULL, NULL), LI_E_TIMEOUT);
+}
+
+static void begin_close(void)
+{
+    MUST(li_engine_close(jobs, 0, NULL, NULL));
+}
+
+/* The job has its lease when the drain begins, and its handler starts afterwards. */
+static int32_t drain_in_init(li_init *init, void *user, void **environment)
+{
+    (void)init;
+    (void)environment;
+    (void)user;
+    li_engine_drain(jobs);
+    return LI_DONE;
+}
+
+static void await_mark(int storage, const char *is_entered)
+{
+    if (storage == POSTGRES)
+        WAIT_UNTIL(strcmp(pg_ask(&server, "SELECT is_entered FROM lambdainvoke.event"), is_entered) == 0);
+}
+
+static void (*const beginnings[])(void) = { begin_drain, begin_stop, begin_close, NULL };
+
+static void run_until_kill(int storage, void (*begin)(void), int is_restarted)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    spec.name = li_z("long");
+    spec.handler = never_return;
+    spec.timeout_ms = 600000;
+    if (!begin && !is_restarted)
+        spec.init = drain_in_init;
+    open_jobs(storage);
+    MUST(li_function_register(jobs, &spec, NULL, &err));
+    if (is_restarted) {
+        MUST(li_engine_start(jobs, 2, &err));
+        li_engine_drain(jobs);
+        MUST(li_engine_stop(jobs, 60000, NULL, NULL));
+    }
+    send_job();
+    await_start();
+    if (begin)
+        begin();
+    await_mark(storage, is_restarted ? "t" : "f");
+    raise(SIGKILL);
+}
+
+/* A start that was lost in a crash counts as an attempt. */
+static int attempt_after_kill(int storage, void (*begin)(void), int is_restarted)
+{
+    pid_t child = fork();
+    int ending;
+
+    if (child == 0)
+        run_until_kill(storage, begin, is_restarted);
+    ck_assert_int_eq(waitpid(child, &ending, 0), child);
+    ck_assert(WIFSIGNALED(ending) && WTERMSIG(ending) == SIGKILL);
+    open_jobs(storage);
+    MUST(li_function_add(jobs, "long", never_respond, NULL, &err));
+    await_start();
+    MUST(li_respond(pending, "1", 1));
+    MUST(li_engine_shutdown(jobs, 0, NULL, &err));
+    MUST(li_engine_free(jobs));
+    return attempt;
+}
+
+START_TEST(test_rel_65_a_kill_after_a_drain_stop_or_close_has_begun_is_no_crash)
+{
+    ck_assert_int_eq(attempt_after_kill(_i % N_STORAGES, beginnings[_i / N_STORAGES], 0), 1);
+}
+END_TEST
+
+START_TEST(test_rel_65_an_engine_that_is_started_again_counts_crashes_again)
+{
+    ck_assert_int_eq(attempt_after_kill(_i, NULL, 1), 2);
+}
+END_TEST
+
+enum { SUCCEEDS, FAILS, SNOOZES, N_ENDS };
+
+START_TEST(test_rel_65_a_handler_that_ends_during_a_drain_has_its_result_counted)
+{
+    static const int next_attempts[N_ENDS] = { [SUCCEEDS] = 1, [FAILS] = 2, [SNOOZES] = 1 };
+    int storage = _i % N_STORAGES;
+    int end = _i / N_STORAGES;
+
+    open_jobs(storage);
+    MUST(li_function_add(jobs, "long", never_respond, NULL, &err));
+    MUST(li_function_set_option(jobs, "long", LI_OPTION_BACKOFF_MS, 1, NULL, &err));
+    send_job();
+    await_start();
+    begin_drain();
+    await_mark(storage, "f");
+    if (end == SNOOZES)
+        MUST(li_invocation_snooze(pending, 1));
+    MUST(end == FAILS ? li_invocation_fail(pending, "Late", "gave up") : li_respond(pending, "1", 1));
+    MUST(li_engine_shutdown(jobs, 0, NULL, &err));
+    MUST(li_engine_free(jobs));
+
+    n_starts = 0;
+    open_jobs(storage);
+    MUST(li_function_add(jobs, "long", never_respond, NULL, &err));
+    if (end == SUCCEEDS)
+        send_job();
+    await_start();
+    MUST(li_respond(pending, "1", 1));
+    MUST(li_engine_shutdown(jobs, 0, NULL, &err));
+    MUST(li_engine_free(jobs));
+    ck_assert_int_eq(n_starts, 1);
+    ck_assert_int_eq(attempt, next_attempts[end]);
+}
+END_TEST
+
 /* ---- the server has an incident */
 
 static atomic_int n_warnings; /* of two results that were not stored */
@@ -343,6 +468,11 @@ Suite *suite_postgres_shutdown(void)
                         sizeof outages / sizeof outages[0]);
     tcase_add_test(c, test_rel_65_the_end_of_an_engine_interrupts_a_connection_attempt);
     tcase_add_test(c, test_rel_65_a_slow_server_has_until_the_deadline_to_store_results);
+    tcase_add_loop_test(c, test_rel_65_a_kill_after_a_drain_stop_or_close_has_begun_is_no_crash, 0,
+                        N_STORAGES * sizeof beginnings / sizeof beginnings[0]);
+    tcase_add_loop_test(c, test_rel_65_an_engine_that_is_started_again_counts_crashes_again, 0, N_STORAGES);
+    tcase_add_loop_test(c, test_rel_65_a_handler_that_ends_during_a_drain_has_its_result_counted, 0,
+                        N_STORAGES * N_ENDS);
     suite_add_tcase(suite, c);
     return suite;
 }
