@@ -336,7 +336,7 @@ class Worker:
             while not self.is_stopping() and not any(thread.done() for thread in threads):
                 time.sleep(0.05)
             self.stop(grace)
-            self.li.li_engine_drain(self.engine)  # no further job starts
+            self.li.li_engine_drain(self.engine)  # no further job starts, and a kill no longer counts as a crash
             print("stopping", flush=True)
         status = self.li.li_engine_stop(self.engine, c_uint64(10_000), None, None) or self.li.li_engine_free(self.engine)
         for thread in threads:
@@ -349,7 +349,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description="Run the jobs of a queue until SIGTERM or SIGINT.")
     parser.add_argument("target", metavar="MODULE:QUEUE")
     parser.add_argument("--processes", type=int, default=4, help="jobs that run at once (default: 4)")
-    parser.add_argument("--grace", type=float, default=25, help="seconds for running jobs at a stop (default: 25)")
+    parser.add_argument("--grace", type=float, default=8, help="seconds for running jobs at a stop (default: 8)")
     parser.add_argument("--child", type=int, help=argparse.SUPPRESS)
     options = parser.parse_args()
     queue = pkgutil.resolve_name(options.target)

@@ -25,7 +25,7 @@ import (
 )
 
 const maxRunning = 16
-const grace = 25 * time.Second // for running jobs at a stop
+const grace = 8 * time.Second // for running jobs at a stop; Docker kills a process after 10 seconds
 
 // A handler's context ends at the job's timeout, or when the job is cancelled.
 var handlers = map[string]func(context.Context, []byte) error{"ship": ship}
@@ -143,6 +143,8 @@ func main() {
 		close(finished)
 	}()
 	<-stop.Done()
+	C.li_engine_drain(engine) // no further job starts, and a kill no longer counts as a crash
+	fmt.Println("stopping")
 	select {
 	case <-finished:
 	case <-time.After(grace):

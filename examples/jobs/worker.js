@@ -4,7 +4,7 @@ const { promisify } = require('node:util')
 const koffi = require('koffi')
 
 const MAX_RUNNING = 16
-const GRACE_MS = 25000 // for running jobs at a stop
+const GRACE_MS = 8000 // for running jobs at a stop; Docker kills a process after 10 seconds
 
 // A handler's second argument is an AbortSignal for the job's timeout and its cancellation.
 const handlers = {
@@ -33,6 +33,7 @@ const payloadOf = li.func('void *li_invocation_get_payload(void *, _Out_ size_t 
 const isCancelled = li.func('int li_invocation_is_cancelled(void *)')
 const respond = li.func('int li_respond(void *, str, size_t)')
 const respondError = li.func('int li_respond_error(void *, str, str)')
+const drain = li.func('int li_engine_drain(void *)')
 const stop = li.func('int li_engine_stop(void *, uint64_t, void *, void *)')
 const free = li.func('int li_engine_free(void *)')
 const strerror = li.func('str li_strerror(int)')
@@ -82,6 +83,8 @@ async function main(database = 'shop.db') {
   let grace
   const beginStop = () => {
     isStopping = true
+    drain(engine) // no further job starts, and a kill no longer counts as a crash
+    console.log('stopping')
     grace ??= setTimeout(interrupt, GRACE_MS, engine)
   }
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, beginStop)
