@@ -155,6 +155,7 @@ enum { LI_STATUS_MAP(LI_STATUS_ENUM) LI_STATUS_END_ = 1 };
     X(LI_DETAIL_SQLITE_FULL, 146, "the disk or the quota is full")                                                                        \
     X(LI_DETAIL_SQLITE_READ_ONLY, 147, "the queue is read-only because a disk write failed; reopen it")                                   \
     X(LI_DETAIL_SQLITE_CLOCK, 148, "the file was written with a different kind of clock (real or virtual)")                               \
+    X(LI_DETAIL_SQLITE_DELETED, 149, "the open file or its log has been deleted or replaced")                                             \
     X(LI_DETAIL_IDEMPOTENCY_KEY, 160, "an idempotency key must have 1 to 256 bytes, and requires an asynchronous invocation")             \
     X(LI_DETAIL_IDEMPOTENCY_BUSY, 161, "another event with this idempotency key is still being accepted")                                 \
     X(LI_DETAIL_IDEMPOTENCY_FULL, 162, "the number of idempotency keys has reached limits.idempotency_keys")                              \

@@ -237,6 +237,7 @@ typedef struct lii_os_info {
     int is_unlinked; /* it is open, but has no name any more */
     uint64_t size;
     uint64_t modified_ns;
+    uint64_t device, inode; /* together they identify the file */
 } lii_os_info;
 
 /* These do what the POSIX calls of their names do, including -EINTR and short reads and writes. */

@@ -69,6 +69,8 @@ static int describe_file(const struct stat *st, lii_os_info *info)
         info->type = LII_OS_SPECIAL;
     info->mode = st->st_mode & 0777;
     info->is_unlinked = st->st_nlink == 0;
+    info->device = (uint64_t)st->st_dev;
+    info->inode = (uint64_t)st->st_ino;
     info->size = (uint64_t)st->st_size;
     info->modified_ns = (uint64_t)st->st_mtim.tv_sec * LI_SECOND_NS + (uint64_t)st->st_mtim.tv_nsec;
     return 0;

@@ -205,6 +205,8 @@ static int describe_handle(HANDLE handle, lii_os_info *info)
         return last_failure();
     info->type = found.dwFileAttributes & FILE_ATTRIBUTE_DIRECTORY ? LII_OS_FOLDER : LII_OS_FILE;
     info->is_unlinked = found.nNumberOfLinks == 0;
+    info->device = found.dwVolumeSerialNumber;
+    info->inode = (uint64_t)found.nFileIndexHigh << 32 | found.nFileIndexLow;
     info->size = (uint64_t)found.nFileSizeHigh << 32 | found.nFileSizeLow;
     info->modified_ns =
         (((uint64_t)found.ftLastWriteTime.dwHighDateTime << 32 | found.ftLastWriteTime.dwLowDateTime) - TICKS_TO_1970) *

@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include <stdio.h>
+
 #include "storage/sqlite/sqlite.h"
 
 enum { STEP = 8 << 20, SMALL_STEP = 64 << 10, SPARE = 2 << 20 };
@@ -210,6 +212,39 @@ void lii_sq_refused(lii_sq *q, uint64_t bytes)
         lii_sq_note(q, "no disk space: events are rejected");
 }
 
+/* Whether path is known to lead to no file, or to another one than fd. */
+static int has_left_path(int fd, const char *path)
+{
+    lii_os_info opened;
+    lii_os_info named;
+    int got;
+
+    if (fd < 0 || lii_os_fstat(fd, &opened) != 0)
+        return 0;
+    got = lii_os_stat(path, &named);
+    if (got != 0)
+        return got == -ENOENT;
+    return named.device != opened.device || named.inode != opened.inode;
+}
+
+/* Writes to a deleted file succeed. SQLite's name of the file is absolute, so it survives a chdir. */
+li_status lii_sq_check_files(lii_sq *q, li_error *err)
+{
+    static const char text[] = "the queue's file or its log has been deleted or replaced: a restart will lose its events, so "
+                               "stop sending, and let the waiting ones run";
+    const char *file = q->db.writer ? sqlite3_db_filename(q->db.writer, "main") : NULL;
+    char log[4096 + sizeof "-wal"];
+
+    if (!file || q->file_fd < 0)
+        return LI_OK;
+    snprintf(log, sizeof log, "%s-wal", file);
+    if (!has_left_path(q->file_fd, file) && !has_left_path(q->wal_fd, log))
+        return LI_OK;
+    if (!atomic_exchange(&q->has_logged_deletion, 1))
+        lii_sq_note(q, text);
+    return lii_fail(err, LI_E_IO, LI_DETAIL_SQLITE_DELETED, q->path, LI_Z, "%s", text);
+}
+
 li_status lii_sq_check(void *self, li_error *err)
 {
     lii_sq *q = self;
@@ -228,5 +263,5 @@ li_status lii_sq_check(void *self, li_error *err)
         return lii_fail(err, LI_E_NOSPC, LI_DETAIL_SQLITE_FULL, q->path, LI_Z, "the disk or the quota is full: events are rejected");
     if (atomic_load(&q->unwritten) > 0)
         return lii_fail(err, LI_E_IO, LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "cannot write to the file: events are rejected until a write succeeds");
-    return LI_OK;
+    return lii_sq_check_files(q, err);
 }

@@ -235,6 +235,7 @@ typedef struct lii_sq {
     int file_fd;                 /* of the file, for fallocate; -1: another VFS; closed after the connections */
     lii_os_lockable *file;       /* owns file_fd, unless it is NULL */
     int wal_fd;
+    atomic_int has_logged_deletion;
     uint64_t file_reserved;
     uint64_t wal_reserved;
     uint64_t disk_bytes;         /* of the whole file system; 0: not asked yet */
@@ -445,6 +446,7 @@ void lii_sq_try_write(lii_sq *q);
 int lii_sq_has_room(lii_sq *q, uint64_t bytes);  /* with db.lock; 0: the disk or the quota is full */
 void lii_sq_refused(lii_sq *q, uint64_t bytes);  /* with db.lock; a put found no room */
 li_status lii_sq_check(void *self, li_error *err); /* the method check */
+li_status lii_sq_check_files(lii_sq *q, li_error *err); /* its part that finds a deleted or replaced file */
 void lii_sq_log_fill(lii_sq *q);                 /* with db.lock */
 void lii_sq_reserve_again(lii_sq *q);            /* with db.lock; after a checkpoint */
 void lii_sq_spare_keep(lii_sq *q);               /* at the close: reserves the space that the next opening needs */
