@@ -45,6 +45,8 @@ typedef struct lii_sharing_ops {
     void (*set_deadline)(void *self, uint64_t deadline_ns);
     /* The results that ack and delay have accepted, and that the database does not have yet. It also works after close. */
     uint64_t (*count_unstored)(void *self);
+    /* About when the lane's oldest due event became due; UINT64_MAX: none is due. It does not ask the database. */
+    uint64_t (*oldest_due)(void *self, uint32_t lane);
 } lii_sharing_ops;
 
 typedef struct lii_sharing {

@@ -125,6 +125,18 @@ static li_status know_lanes(lii_pg *q, li_error *err)
     return status;
 }
 
+/* Unlike the numbers of events, these are taken from every count. */
+static void take_due_times_locked(lii_pg *q, const PGresult *result)
+{
+    for (int i = 0; i < PQntuples(result); i++) {
+        uint32_t number = lii_pg_number_of_locked(q, lii_pg_number(result, i, 0));
+        uint64_t due_ms = lii_pg_number(result, i, 4);
+
+        if (number != UINT32_MAX)
+            q->locked.lanes[number].due.counted_ms = due_ms == 0 ? 0 : lii_pg_from_db(q, due_ms);
+    }
+}
+
 static void take_counts_locked(lii_pg *q, const PGresult *result)
 {
     uint32_t number;
@@ -215,6 +227,7 @@ static void count_end(lii_pg *q, const PGresult *result)
     if ((q->keeping.count_is_quiet && q->keeping.count_moves == q->locked.moves) ||
         (known > all ? known - all : all - known) > 1000 + known / 10)
         take_counts_locked(q, result);
+    take_due_times_locked(q, result);
     pthread_mutex_unlock(&q->lock);
     q->keeping.count_took_ms = lii_pg_clock_ms() - q->keeping.counted_ms;
     q->keeping.counted_ms += q->keeping.count_took_ms;

@@ -241,6 +241,11 @@ typedef struct lii_pg_lane {
     int may_have_earlier;     /* the keeper has seen due events, which may be before from_due */
     uint64_t next_due;        /* what next_due says, if it is known */
     uint64_t due_before_take; /* stands in for next_due while a take asks for it again; otherwise UINT64_MAX */
+    struct {                  /* due.c */
+        uint64_t poll;        /* the last one that has found due events; see n_polls */
+        uint64_t since_ms;    /* every poll from then to that one has found some; 0: none has */
+        uint64_t counted_ms;  /* the earliest due time of the waiting events at the last count; 0: unknown */
+    } due;
     int is_due_known;
     int is_woken;     /* the engine was told of due events, and has not come for them yet */
     int is_asked_for; /* the engine knows it */
@@ -470,6 +475,7 @@ struct lii_pg {
         uint64_t limit_until_ms;  /* monotonic: that was a connection limit, which no heartbeat clears before */
         uint64_t full_until_ms;   /* monotonic: until then, the disk counts as full */
         uint64_t n_counted;       /* events that the last count found */
+        uint64_t n_polls;         /* due.c: that have asked for the lanes with due events */
         uint64_t recount_ms;      /* monotonic: a queue that seems full is not counted again before */
         uint64_t late;            /* ends that came too late */
         size_t n_new_lane_puts;   /* unsettled requests with has_new_lane */
@@ -700,6 +706,11 @@ void lii_pg_begin_free(lii_pg *q, lii_buf arrays[2]); /* the same arrays, for se
 void lii_pg_end_free(lii_buf arrays[2]);
 uint32_t lii_pg_sum(const lii_pg *q, const li_id *id, const char *payload, uint32_t payload_len, const char *tail,
                     uint32_t tail_len);
+
+/* ---- due.c */
+
+void lii_pg_note_due_lanes(lii_pg *q, const PGresult *due); /* the result of LII_PG_DUE_LANES, whose lanes are known */
+uint64_t lii_pg_oldest_due(void *self, uint32_t number);
 
 /* ---- lease.c */
 li_status lii_pg_slots_reserve_locked(lii_pg *q, size_t n);

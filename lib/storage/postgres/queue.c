@@ -475,6 +475,7 @@ static const lii_sharing_ops sharing_ops = {
     .interrupt_soon = lii_pg_interrupt_soon,
     .set_deadline = lii_pg_set_deadline,
     .count_unstored = lii_pg_count_unstored,
+    .oldest_due = lii_pg_oldest_due,
 };
 
 static li_status queue_open(void *self, const li_queue_host *host, li_error *err)

@@ -48,7 +48,7 @@
 #define PARKED TEXT_OF(LII_PG_PARKED)
 #define NEW_DUE(due) "due = " due " % " PARKED " + e.due / " PARKED " * " PARKED
 #define COUNTS_OF(events) "SELECT lane::bigint, count(*), sum(octet_length(payload) + coalesce(octet_length(tail), 0))::bigint, " \
-                          "min(accepted) FROM " events " GROUP BY lane"
+                          "min(accepted), coalesce(min(due) FILTER (WHERE lease = 0), 0) FROM " events " GROUP BY lane"
 #define IS_DUE "due <= $1::bigint AND " IS_FREE("$2", "$3")
 #define IS_UNTRIED "lease = 0 AND starts = 0 AND failures = 0 AND throttles = 0"
 #define NOW_MS "floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint"
@@ -201,8 +201,8 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_LANES] = "SELECT id::bigint, name FROM @.lane WHERE id > $1::bigint ORDER BY id",
     [LII_PG_COUNTS] = COUNTS_OF("@.event"),
     /* It stops after LII_PG_FEW events and one more, so that a sudden backlog cannot delay a heartbeat. */
-    [LII_PG_FEW_COUNTS] =
-        COUNTS_OF("(SELECT lane, payload, tail, accepted FROM @.event LIMIT " TEXT_OF(LII_PG_FEW) " + 1) AS e"),
+    [LII_PG_FEW_COUNTS] = COUNTS_OF(
+        "(SELECT lane, payload, tail, accepted, due, lease FROM @.event LIMIT " TEXT_OF(LII_PG_FEW) " + 1) AS e"),
     [LII_PG_OLD_KEYS] = "DELETE FROM @.idempotency WHERE accepted < $1::bigint",
     [LII_PG_TELL_KEYS] =
         "SELECT lane::bigint, key, id, accepted FROM @.idempotency WHERE accepted >= $1::bigint ORDER BY accepted",

@@ -70,6 +70,7 @@ static void wake_lanes(lii_pg *q, const PGresult *due, int is_beat)
         pthread_mutex_unlock(&q->lock);
         wake_lane(q, lii_pg_number(due, i, 0), is_beat);
     }
+    lii_pg_note_due_lanes(q, due);
 }
 
 static int seems_empty(lii_pg *q, uint32_t number)
