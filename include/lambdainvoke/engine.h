@@ -203,15 +203,19 @@ LI_API const char *li_engine_get_account(const li_engine *engine);
 
 /* Check whether the queue can store events now, for a server's health check. err receives the reason. A queue fails it after 45 seconds of being
  * full, and one without a check method also after an error of its put. Both last until a put succeeds, or none has failed for 30 seconds.
- * Errors: LI_E_NOSPC the disk or its quota is full; LI_E_IO the disk or the queue has failed; LI_E_FORKED.
+ * Errors: LI_E_NOSPC the disk or its quota is full; LI_E_IO the disk or the queue has failed, or an SQLite file or its log has been deleted
+ *         or replaced; LI_E_FORKED.
  * Threads: any. Spec: REL-25. Since 0.2. */
 LI_API li_status li_engine_check(li_engine *engine, li_error *err);
 
 /* Check whether a call of the queue, the store, the retry policy, a destination or a source has failed, or has had no response for 45 real seconds.
  * An outage ends when the method succeeds again, or after 30 seconds if the engine has no call to repeat. Use this for monitoring, in addition to
  * li_engine_check. Do not take a server out of a load balancer for its result, because the engine may still accept events.
- * Since 0.7, a mapping also counts as an outage if it has work and makes no progress, or lacks its on-failure destination.
- * Errors: LI_E_IO a backend has an outage: err->subject names it, and err->text names the method; LI_E_FORKED.
+ * It also fails if a function has due events or outbox rows, and none has started for 45 real seconds while the engine runs or drains.
+ * A pause or a rate limit explains such a wait. So does a concurrency limit, or all workers or callers in poll mode, being held by handlers inside
+ * their timeouts or by another process. A shared queue's functions count only where they have a handler, and a virtual clock's never do.
+ * A mapping fails the check if it has work and makes no progress, or lacks its on-failure destination.
+ * Errors: LI_E_IO err->subject names the backend or the function, and err->text the method or the cause; LI_E_FORKED.
  * Threads: any. Spec: REL-110. Since 0.6. */
 LI_API li_status li_engine_check_backends(li_engine *engine, li_error *err);
 

@@ -40,8 +40,9 @@ typedef struct li_metrics {
     uint64_t provisioned_concurrent_executions; /* gauge: provisioned environments at work */
     uint64_t async_event_attempts;              /* the number of attempts that async_event_age_ms sums up. Since 0.2 */
     uint64_t queued_records;                    /* gauge, of all: records that wait for their destination (delivery.queued). Since 0.6 */
+    uint64_t oldest_due_age_ms;                 /* gauge: how long the oldest due event has waited to start; of all: the maximum. Since 0.9 */
 } li_metrics;
-#define LI_METRICS_INIT { sizeof(li_metrics), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
+#define LI_METRICS_INIT { sizeof(li_metrics), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 LI_API li_status li_metrics_init(li_metrics *metrics, size_t size);
 
 /* Sums as of now, of one function or (name NULL) of all. Numbers are read without stopping the engine: while work is

@@ -53,6 +53,9 @@ typedef struct li_private_feeder {
     const char *path;         /* a write to this file causes a poll; borrowed until free */
     const char *log_path;     /* the same for a file that may be missing */
     uint64_t watched_poll_ms; /* the interval while these are watched, for writes that the system does not report */
+    /* Runs like poll, and also during a drain. Returns 1 if a due row waits, or if that cannot be read. It then writes the
+     * row's function, or an empty string. */
+    int32_t (*find_due)(void *self, char *function, size_t size);
 } li_private_feeder;
 
 /* Poll a source of events from now on. An engine must get at most one feeder. Errors: LI_E_NOMEM, and free is not called. */

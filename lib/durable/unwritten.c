@@ -75,7 +75,7 @@ li_status lii_unwritten_check(lii_durables *r, const li_id *id)
     size_t size = unwritten_size(r, id);
     li_status status;
 
-    if (!lii_engine_is_shared(r->engine) && lii_queue_check(r->engine, NULL) == LI_E_IO)
+    if (!lii_engine_is_shared(r->engine) && lii_queue_cannot_write(r->engine))
         return LI_E_IO;
     if (size == 0)
         return LI_OK;

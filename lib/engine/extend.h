@@ -376,6 +376,7 @@ int lii_store_is_given(const li_engine *engine);
  * because one of them waits for a transaction of another database session. */
 int lii_engine_order_writes(li_engine *engine);
 li_status lii_queue_check(li_engine *engine, li_error *err);    /* the queue's own part of li_engine_check */
+int lii_queue_cannot_write(li_engine *engine);                  /* that has found an I/O error; a deleted file still works */
 void lii_engine_flush_queue(li_engine *engine); /* waits until the queue has committed what it was given */
 int lii_engine_is_durable(const li_engine *engine);   /* its queue is */
 li_status lii_store_get(li_engine *engine, li_slice table, li_slice key,

@@ -26,6 +26,7 @@ typedef struct feeding {
     int is_watching;   /* the last poll has left the files watched */
     uint64_t retry_ns; /* the next interval; above POLL_NS: the retries are over */
     uint64_t paid_ns;  /* when the cost of the past polls will have been paid off */
+    uint64_t look_ns;  /* when it next looks for due rows that wait */
     struct {           /* by the engine's lock */
         int has_changed;
         uint64_t earliest_ns; /* of the next poll */
@@ -137,6 +138,39 @@ static uint64_t next_interval_locked(feeding *f, int32_t result)
     return POLL_NS;
 }
 
+static const char *wait_cause(int32_t result)
+{
+    if (result == LI_PRIVATE_FEED_BUSY)
+        return "the outbox's database is locked";
+    if (result == LI_PRIVATE_FEED_FAILED)
+        return "the rows of the outbox cannot be read or moved; see the log";
+    return "another queue file has claimed those rows of the outbox; if it is gone, set their column claim to NULL";
+}
+
+/* Tells the health check (event/stalls.c) whether due rows wait. */
+static void report_waiting_rows(feeding *f, int32_t result)
+{
+    li_engine *engine = f->engine;
+    char function[sizeof engine->locked.outbox.function] = "";
+    uint64_t now_ns = lii_now_ns(engine);
+    int has_moved = result == LI_PRIVATE_FEED_MORE;
+    int is_waiting;
+
+    if (lii_phase(engine) > LII_PHASE_DRAINING || (!has_moved && now_ns < f->look_ns))
+        return;
+    f->look_ns = now_ns + LI_SECOND_NS;
+    is_waiting = !has_moved && f->feeder.find_due(f->feeder.self, function, sizeof function);
+    pthread_mutex_lock(&engine->lock);
+    if (!engine->locked.outbox.is_attached)
+        engine->locked.outbox.stall.since_ns = now_ns;
+    engine->locked.outbox.is_attached = 1;
+    engine->locked.outbox.cause = is_waiting ? wait_cause(result) : NULL;
+    memcpy(engine->locked.outbox.function, function, sizeof function);
+    if (!is_waiting)
+        engine->locked.outbox.has_progress = 1;
+    pthread_mutex_unlock(&engine->lock);
+}
+
 static void run_feeder(lii_timer *timer)
 {
     feeding *f = timer->user;
@@ -150,6 +184,7 @@ static void run_feeder(lii_timer *timer)
         result = f->feeder.poll(f->feeder.self);
         f->is_watching = result != LI_PRIVATE_FEED_MORE && watch_files(f);
     }
+    report_waiting_rows(f, result);
     now_ns = lii_now_ns(f->engine);
     pthread_mutex_lock(&f->engine->lock);
     if (f->locked.has_changed || !was_watching) /* a commit may have begun while nothing was watched */

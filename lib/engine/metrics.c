@@ -10,9 +10,10 @@ li_status li_metrics_init(li_metrics *metrics, size_t size)
     return lii_sized_init(metrics, size);
 }
 
-/* All members behind size are numbers of one type. What is of the account alone is 0 in those of functions. */
+/* All members behind size are numbers of one type. Those that only the account has are 0 for a function. */
 static void add(li_metrics *m, const li_metrics *more)
 {
+    uint64_t oldest_ms = m->oldest_due_age_ms > more->oldest_due_age_ms ? m->oldest_due_age_ms : more->oldest_due_age_ms;
     size_t at;
 
     for (at = offsetof(li_metrics, invocations); at < sizeof *m; at += sizeof(uint64_t)) {
@@ -23,6 +24,15 @@ static void add(li_metrics *m, const li_metrics *more)
         sum += n;
         memcpy((char *)m + at, &sum, sizeof sum);
     }
+    m->oldest_due_age_ms = oldest_ms;
+}
+
+static uint64_t oldest_due_age_ms(const lii_lane *lane)
+{
+    uint64_t now_ms = lii_engine_steady_ms(lane->engine);
+    uint64_t due_ms = lii_lane_oldest_due(lane);
+
+    return due_ms < now_ms ? now_ms - due_ms : 0;
 }
 
 static void of_version_locked(const lii_version *version, li_metrics *out)
@@ -59,7 +69,10 @@ static void of_function_locked(li_function *function, li_metrics *out)
     for (lane = function->locked.lanes; lane; lane = lane->next) {
         const lii_code *code = lii_code_locked(function, lane->qualifier);
         li_queue_stats stats = lii_lane_counts(lane);
+        uint64_t age_ms = stats.pending > 0 || lane->engine->sharing.ops ? oldest_due_age_ms(lane) : 0; /* shared counts lag */
 
+        if (age_ms > out->oldest_due_age_ms)
+            out->oldest_due_age_ms = age_ms;
         out->pending += stats.pending;
         out->leased += stats.leased;
         if (lii_lane_is_parked_locked(lane, code) || (code && code->binding == LII_BIND_C && !code->handler.handler))
@@ -169,6 +182,7 @@ static const struct {
     COLUMN("recursive_invocations_dropped_total", "counter", "RecursiveInvocationsDropped", recursive_invocations_dropped),
     COLUMN("events_parked", "gauge", "Queued events of functions or versions that have no handler", parked),
     COLUMN("records_queued", "gauge", "Records that wait in the queue because their destination has failed", queued_records),
+    COLUMN("oldest_due_event_age_milliseconds", "gauge", "How long the oldest due event has waited to start", oldest_due_age_ms),
 #undef COLUMN
 };
 

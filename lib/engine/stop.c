@@ -13,20 +13,6 @@
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
 
-/* An invocation that has timed out does not count: its caller has the result, and its handler may never complete. */
-int lii_has_invocations_locked(li_function *function)
-{
-    uint64_t busy = lii_function_busy_locked(function);
-    const lii_version *version;
-    const lii_env *env;
-
-    for (version = &function->latest; version && busy > 0; version = version->next)
-        for (env = version->locked.all; env && busy > 0; env = env->next_all)
-            if (env->is_abandoned)
-                busy--;
-    return busy > 0;
-}
-
 int lii_has_work_locked(li_engine *engine)
 {
     uint64_t now_ns = lii_now_ns(engine);
@@ -351,6 +337,8 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_
     }
     if (lii_phase(engine) == LII_PHASE_RUNNING || lii_inside(engine)) {
         pthread_mutex_unlock(&engine->lock);
+        if (!lii_inside(engine))
+            atomic_store(&engine->running_since_ns, 0);
         if (!lii_inside(engine) && deadline_ms > 0)
             lii_unsettled_flush(engine, deadline);
         return LI_OK;
@@ -361,6 +349,8 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_
                      wait_for_workers_locked(engine, deadline, keeps_waiting_locked, user);
     else
         is_stopped = !lii_has_work_locked(engine);
+    if (is_stopped)
+        atomic_store(&engine->running_since_ns, 0);
     if (is_stopped && lii_is_ending(engine)) {
         atomic_store(&engine->phase, LII_PHASE_STOPPING);
         allow_last_takes_locked(engine, 0);

@@ -48,7 +48,14 @@ typedef struct lii_slot_users {
     void (*stuck)(lii_thread *worker);                       /* the same without the lock: what it has taken goes back */
     void (*process_free_locked)(li_function *function);      /* it was throttled for lack of a process, and can have one now */
     void (*wanted_locked)(li_function *function);            /* in poll mode, its events no longer wait for another process */
+    li_status (*check)(li_engine *engine, li_error *err);    /* logs due events that do not start; without the lock */
 } lii_slot_users;
+
+/* How long due work has waited to start (event/stalls.c). */
+typedef struct lii_stall {
+    uint64_t since_ns;
+    int64_t is_logged;
+} lii_stall;
 
 /* A member of a circular list, or its head, which has no owner. */
 typedef struct lii_link {
@@ -204,6 +211,7 @@ struct li_engine {
     atomic_int has_watchers;         /* settings/follow.c: li_settings_watch was called */
     lii_sharing sharing;             /* engine.c and the queue fill it */
     atomic_int has_run;              /* the application has started or stepped it, or has asked it for an invocation */
+    atomic_ullong running_since_ns;  /* when that happened first, or first after a stop; 0: it has not */
     void (*_Atomic before_free)(li_engine *engine); /* of the triggers; may be NULL */
     atomic_int has_pruned;           /* li_engine_prune was called */
     atomic_uint signs_of_running;    /* LII_IS_STEPPED and LII_HAS_HANDLERS, if the queue is shared */
@@ -232,7 +240,15 @@ struct li_engine {
             size_t n;
             lii_lane *blocked_first; /* waiting for a free slot, longest first */
             lii_lane *blocked_last;
+            uint64_t n_ends_seen;    /* event/stalls.c: external_ends at its last look */
         } lanes;
+        struct {                 /* feeder.c writes it for event/stalls.c */
+            int is_attached;
+            int has_progress;    /* since stalls.c has looked, rows have become events, or none was due */
+            const char *cause;   /* why a due row waits; NULL: none does, as far as the feeder knows */
+            char function[72];   /* of that row; empty if it cannot be read */
+            lii_stall stall;
+        } outbox;
         struct {                 /* event/priority.c */
             lii_heap lanes;      /* whose time has come, highest priority first */
             uint64_t sequence;
@@ -251,7 +267,8 @@ struct li_engine {
             lii_timer timer;
             lii_offer offer;     /* the first one is of a poll function, and its turn has come */
             uint64_t offered_ns; /* since when */
-            uint64_t overdue_ns; /* when they will have held up other events for too long; 0: there are none */
+            uint64_t alone_until_ns; /* until then, they may hold up other events */
+            uint64_t renew_ns;   /* a suspect that comes after this time may do so again */
         } suspects;
         struct {                 /* invocation/poll.c, offer.c */
             lii_offer *first_offer, *last_offer;
@@ -324,6 +341,7 @@ struct li_engine {
             uint32_t n_wanted;
             uint32_t n_alive;    /* those who are away included */
             uint32_t n_away;     /* in an abandoned handler, or one that waits for an answer */
+            uint32_t n_stuck;    /* in an abandoned handler */
             uint32_t turn;       /* of jobs and timers */
             lii_thread *threads; /* allocated by li_engine_start */
             size_t n_threads;
@@ -462,12 +480,6 @@ static inline void lii_note_running(li_engine *engine, unsigned sign)
         engine->sharing.ops->start_polling(engine->sharing.self);
 }
 
-/* Ends the program's declarations (lii_engine_stage). The steps inside a waiting call, such as a send, do not. */
-static inline void lii_note_run(li_engine *engine)
-{
-    atomic_store_explicit(&engine->has_run, 1, memory_order_relaxed);
-}
-
 /* Notes the result of a call of the store for the health check, and returns it. */
 static inline li_status lii_store_note(li_engine *engine, lii_method method, li_status status)
 {
@@ -509,6 +521,16 @@ li_status lii_shut(const li_engine *engine, li_error *err);  /* LI_E_FORKED, or 
 static inline uint64_t lii_now_ns(const li_engine *engine)
 {
     return engine->now.read(engine->now.self);
+}
+
+/* Ends the program's declarations (lii_engine_stage), and makes the health check expect due work to start. The steps inside a
+ * waiting call, such as a send, do neither. */
+static inline void lii_note_run(li_engine *engine)
+{
+    if (atomic_load_explicit(&engine->running_since_ns, memory_order_relaxed) != 0)
+        return;
+    atomic_store(&engine->has_run, 1);
+    atomic_store(&engine->running_since_ns, lii_now_ns(engine) | 1); /* a clock may read 0 */
 }
 
 uint64_t lii_ms_of_ns(const li_engine *engine, uint64_t ns); /* a monotonic reading as steady time */

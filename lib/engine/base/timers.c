@@ -391,8 +391,10 @@ int lii_step(li_engine *engine)
         fd_rearm_locked(engine, next_step_locked(engine, now));
     must_watch = lii_outages_claim_watch_locked(engine, now);
     pthread_mutex_unlock(&engine->lock);
-    if (must_watch)
+    if (must_watch) {
         lii_outages_watch(engine);
+        engine->slot_users->check(engine, NULL);
+    }
     return ran;
 }
 

@@ -90,8 +90,7 @@ int lii_wait_until(li_engine *engine, const int *is_done);
 void lii_registries_function_removed(li_engine *engine, const char *function);
 void lii_registries_queue_changed(li_engine *engine, const li_local_queue *queue);
 
-/* Whether a function has running invocations, and whether the engine has work that is running or due (stop.c). */
-int lii_has_invocations_locked(li_function *function);
+/* Whether the engine has work that is running or due (stop.c). */
 int lii_has_work_locked(li_engine *engine);
 
 /* The descriptor for poll(). */

@@ -79,6 +79,7 @@ void lii_pool_reserve_locked(li_function *function, int64_t reserved);
 void lii_credit_give_locked(li_function *function, lii_env *env); /* if it has one */
 void lii_credits_trim_locked(li_function *function);   /* the limit became smaller: idle environments give credits back */
 uint64_t lii_function_busy_locked(li_function *function);
+int lii_has_invocations_locked(li_function *function); /* that have not timed out */
 void lii_pool_free(lii_version *version);
 
 /* The code of a version, or of all versions of a function, has changed. *retired gets the idle environments of the old code, to

@@ -187,6 +187,20 @@ uint64_t lii_function_busy_locked(li_function *function)
     return busy > idle ? busy - idle : 0;
 }
 
+/* An invocation that has timed out does not count: its caller has the result, and its handler may never complete. */
+int lii_has_invocations_locked(li_function *function)
+{
+    uint64_t busy = lii_function_busy_locked(function);
+    const lii_version *version;
+    const lii_env *env;
+
+    for (version = &function->latest; version && busy > 0; version = version->next)
+        for (env = version->locked.all; env && busy > 0; env = env->next_all)
+            if (env->is_abandoned)
+                busy--;
+    return busy > 0;
+}
+
 /* How many events of this version could start now: in warm environments that have a credit (credits go over from version to
  * version), in provisioned ones of its own, and by credits that are not given out. When there is none, it takes back a credit
  * that idles with another function. */

@@ -91,6 +91,8 @@ LII_COLD void lii_watch_late(li_invocation *inv, int32_t verdict)
     while (inv->is_telling)
         pthread_cond_wait(&engine->changed, &engine->lock);
     lii_worker_away_locked(lii_self, LII_AWAY_STUCK, 0);
+    engine->locked.workers.n_stuck--;
+    inv->function->locked.n_stuck--;
     atomic_fetch_sub(&lii_self->watch.state, ABANDONED - IDLE); /* or its next batch would not be watched */
     lii_timeout_returned_locked(inv, verdict);
 }
@@ -104,6 +106,8 @@ static LII_COLD void abandon_locked(lii_thread *worker, li_invocation *inv)
     inv->is_telling = 1;
     lii_watch_batch_end(worker);
     lii_worker_away_locked(worker, LII_AWAY_STUCK, 1);
+    engine->locked.workers.n_stuck++;
+    inv->function->locked.n_stuck++;
     lii_worker_replace_locked(engine);
     engine->slot_users->stuck_locked(worker);
     pthread_mutex_unlock(&engine->lock);

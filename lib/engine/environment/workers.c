@@ -147,6 +147,7 @@ static void *keeper_main(void *argument)
         if (lii_outages_claim_watch_locked(engine, now)) {
             pthread_mutex_unlock(&engine->lock);
             lii_outages_watch(engine);
+            engine->slot_users->check(engine, NULL);
             pthread_mutex_lock(&engine->lock);
             continue;
         }

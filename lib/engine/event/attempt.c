@@ -475,8 +475,10 @@ static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, li
     int32_t detail = LI_DETAIL_NONE;
     li_status status;
 
-    if (end_unstarted(lane, lease, now_ms, trace))
+    if (end_unstarted(lane, lease, now_ms, trace)) {
+        lii_lane_note_progress(lane);
         return NOT_STARTED;
+    }
     if (lease->header->tail_len > 0 && lii_awaits_predecessor(lane, lease))
         return NOT_STARTED;
     if (lii_fault_armed(lane->engine, LII_FAULTS_EXPLORE) && is_delayed(lane, lease, now_ms))

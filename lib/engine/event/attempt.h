@@ -54,6 +54,7 @@ void lii_attempt_done(li_invocation *invocation);    /* on_settled of an event: 
 static inline void lii_attempt_begin(li_invocation *inv, lii_lane *lane, const li_lease *lease)
 {
     LII_ASSERT(lii_lease_allows(lease, LII_MOVE_START));
+    lii_lane_note_progress(lane);
     inv->header = *lease->header;
     if (inv->header.starts < 255)
         inv->header.starts++;
@@ -104,7 +105,6 @@ int lii_fault_duplicates(const lii_lane *lane, const li_event_header *header, ui
 int lii_is_suspect(const li_lease *lease);
 void lii_suspect_add(lii_lane *lane, const li_lease *lease); /* runs it now or later, or gives it back */
 void lii_suspect_done(li_invocation *invocation);            /* its on_settled */
-li_status lii_suspects_check(li_engine *engine, li_error *err); /* for li_engine_check_backends */
 void lii_suspects_free(li_engine *engine);
 
 #endif

@@ -71,6 +71,7 @@ LII_COLD li_status lii_lane_get_locked(li_function *function, const char *qualif
     }
     lane->function = function;
     lane->engine = engine;
+    lane->stall.since_ns = lii_now_ns(engine);
     lane->timer.run = lii_lane_run;
     lane->timer.user = lane;
     atomic_init(&lane->armed_ns, LI_NEVER);
@@ -98,7 +99,7 @@ LII_COLD void lii_lanes_free(li_engine *engine)
 
 /* ---- a lane's turn: what can be done with its events now, how many are taken at once, and when it looks again */
 
-enum { QUEUE_ERROR_WAIT_MS = 1000, WITHHELD_WAIT_MS = 10 };
+enum { QUEUE_ERROR_WAIT_MS = 1000, WITHHELD_WAIT_MS = 10, STUCK_WAIT_MS = 100 };
 
 /* Makes the lane look again at due_ms, or after a backoff if it could not take events. */
 void lii_lane_arm_again(lii_lane *lane, li_status taken, uint64_t due_ms)
@@ -196,6 +197,11 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
         return LII_LANE_WAITS;
     if (function->locked.reserved == 0)
         return LII_LANE_ZERO;
+    if (lii_has_too_many_stuck_locked(function)) {
+        lii_lane_unblock_locked(lane);
+        lii_lane_arm_locked(lane, now + STUCK_WAIT_MS * LI_MS_NS);
+        return LII_LANE_WAITS;
+    }
     if (now < lane->blocked_until_ns) {
         lii_lane_arm_locked(lane, lane->blocked_until_ns);
         return LII_LANE_WAITS;
@@ -446,6 +452,18 @@ static LII_COLD int claim_turn_locked(lii_batch *batch, int what, size_t max, ui
     return lii_claim_invite_locked(batch->lane, now_ns);
 }
 
+/* Only a shared queue, or a server that waits for code, lets events wait for a function that cannot run. */
+static int is_runnable_here(lii_lane *lane)
+{
+    int is_runnable;
+
+    if (!(lane->engine->queue_ops.caps & LI_QUEUE_SHARED) && !lane->engine->awaits_code)
+        return 1;
+    is_runnable = lii_function_is_runnable(lane->function, lane->qualifier);
+    atomic_store_explicit(&lane->is_unrunnable, !is_runnable, memory_order_relaxed);
+    return is_runnable;
+}
+
 static void let_next_be_chosen(li_engine *engine, int *is_chosen)
 {
     if (*is_chosen)
@@ -483,8 +501,7 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold, int *is_
             lii_lane_arm_again(lane, LI_OK, now_ms);
         return 0;
     }
-    if (((engine->queue_ops.caps & LI_QUEUE_SHARED) || engine->awaits_code) && what == LII_LANE_RUNS &&
-        !lii_function_is_runnable(lane->function, lane->qualifier)) {
+    if (what == LII_LANE_RUNS && !is_runnable_here(lane)) {
         lii_lane_arm_again(lane, LI_E_NOTSUP, now_ms);
         lii_claim_release(&batch);
         return 0;
@@ -659,4 +676,4 @@ static LII_COLD void offer_lanes_locked(li_function *function)
     lii_offers_review_locked(function->engine);
 }
 
-const lii_slot_users lii_lane_slot_users = { slot_free_locked, stuck_locked, stuck, process_free_locked, offer_lanes_locked };
+const lii_slot_users lii_lane_slot_users = { slot_free_locked, stuck_locked, stuck, process_free_locked, offer_lanes_locked, lii_stalls_check };

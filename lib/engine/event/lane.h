@@ -23,6 +23,10 @@ struct lii_lane {                    /* engine.lock */
     uint32_t number;
     atomic_uint throttles;           /* in a row */
     atomic_ullong typical_ns;        /* of a handler's run, for the size of a batch; relaxed: a hint */
+    atomic_int has_progress;         /* an event has started or expired since stalls.c has looked */
+    atomic_int is_unrunnable;        /* at its last turn, the executor could not run the function in this process */
+    lii_stall stall;                 /* stalls.c */
+    uint64_t n_suspects;             /* suspects.c: its leased events that wait for their turn */
     lii_offer offer;                 /* in poll mode, while an event is due */
     uint64_t owed_ms;                /* in poll mode, the earliest time that next_due has named since the last take; 0: none */
     uint64_t n_last_takes;           /* in poll mode, how many events callers may still take during a stop */
@@ -57,6 +61,14 @@ static inline li_queue_stats lii_lane_counts(const lii_lane *lane)
 
     lane->engine->queue_ops.stats(lane->engine->queue, lane->number, &stats);
     return stats;
+}
+
+/* When the lane's oldest waiting event is due; UINT64_MAX: none waits. PostgreSQL's next_due may have to ask the database. */
+static inline uint64_t lii_lane_oldest_due(const lii_lane *lane)
+{
+    const lii_sharing *sharing = &lane->engine->sharing;
+
+    return sharing->ops ? sharing->ops->oldest_due(sharing->self, lane->number) : lii_call_next_due(lane->engine, lane->number);
 }
 
 /* The queue's take, with its result noted for the health check. */
@@ -111,6 +123,26 @@ static inline void lii_lane_ran(lii_lane *lane, uint64_t took_ns)
     atomic_store_explicit(&lane->typical_ns,
                           (atomic_load_explicit(&lane->typical_ns, memory_order_relaxed) * 7 + took_ns) / 8, memory_order_relaxed);
 }
+
+static inline void lii_lane_note_progress(lii_lane *lane)
+{
+    if (!atomic_load_explicit(&lane->has_progress, memory_order_relaxed))
+        atomic_store_explicit(&lane->has_progress, 1, memory_order_relaxed);
+}
+
+/* In a job queue, a function's jobs wait while so many of its handlers have timed out and still hold a thread. Otherwise
+ * its retries would take all threads from the other functions. */
+static inline int lii_has_too_many_stuck_locked(const li_function *function)
+{
+    enum { STUCK_MOST = 8 };
+
+    return function->locked.n_stuck >= STUCK_MOST && function->engine->has_job_defaults;
+}
+
+/* ---- stalls.c */
+
+/* Returns LI_E_IO and names a function whose due events do not start, or LI_OK. It logs each stall once. err may be NULL. */
+li_status lii_stalls_check(li_engine *engine, li_error *err);
 
 /* ---- claim.c */
 

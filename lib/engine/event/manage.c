@@ -258,7 +258,7 @@ li_status lii_queue_commit(li_engine *engine, li_error *err)
     lii_offers_review(engine);
     if (engine->queue_ops.flush)
         lii_call_flush(engine);
-    return lii_queue_check(engine, NULL) == LI_E_IO ? lii_queue_check(engine, err) : LI_OK;
+    return lii_queue_cannot_write(engine) ? lii_queue_check(engine, err) : LI_OK;
 }
 
 static li_status removal_is_pending(const li_id *id, li_status status, li_error *err)

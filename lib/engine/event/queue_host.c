@@ -7,7 +7,6 @@
 #include "engine/base/calls.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
-#include "engine/environment/hung.h"
 #include "engine/event/event.h"
 
 static uint64_t queue_now_ms(void *engine)
@@ -92,6 +91,13 @@ LII_COLD li_status lii_queue_check(li_engine *engine, li_error *err)
     return engine->queue_ops.check ? engine->queue_ops.check(engine->queue, err) : LI_OK;
 }
 
+LII_COLD int lii_queue_cannot_write(li_engine *engine)
+{
+    li_error why = LI_ERROR_INIT;
+
+    return lii_queue_check(engine, &why) == LI_E_IO && why.detail != LI_DETAIL_SQLITE_DELETED;
+}
+
 LII_COLD li_status li_engine_check(li_engine *engine, li_error *err)
 {
     li_status status;
@@ -111,9 +117,7 @@ LII_COLD li_status li_engine_check_backends(li_engine *engine, li_error *err)
         return LI_E_FORKED;
     status = lii_outages_check(engine, err);
     if (status == LI_OK)
-        status = lii_hung_jobs_check(engine, err);
-    if (status == LI_OK)
-        status = lii_suspects_check(engine, err);
+        status = lii_stalls_check(engine, err);
     if (status != LI_OK)
         return status;
     mappings = lii_engine_registry(engine, LII_REGISTRY_MAPPINGS, NULL, NULL);

@@ -1,16 +1,21 @@
 /* suspects.c - runs the events that were running when a process died twice, so that only the one that kills it fails.
  *
- * One more crash would be a suspect's last, so it runs alone: no other event starts, and it waits for those that run.
+ * One more crash would be a suspect's last, so suspects run one at a time. At first a suspect also runs alone: no other
+ * event starts, and it waits for those that run. After ALONE_MS the others go on, because suspects may be long. A crash
+ * fails none of those, but another event that crashes can then fail the suspect.
  * The suspects that wait stay leased, so that they hold up nothing in their lanes. attempt.c calls this file. */
 #include "base/list.h"
 #include "base/log.h"
-#include "base/owed.h"
 #include "engine/base/calls.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
 
-enum { LOOK_MS = 10 };    /* how often a suspect checks whether it is alone */
-enum { OFFER_MS = 1000 }; /* how long it waits for a caller in poll mode, while it holds up the others */
+enum {
+    LOOK_MS = 10,     /* how often a suspect checks whether it is alone */
+    OFFER_MS = 1000,  /* how long it waits for a caller in poll mode, while it holds up the others */
+    ALONE_MS = 30000, /* how long all suspects together may hold up the others */
+    RENEW_MS = 60000  /* after so long without a suspect, new ones come from another crash */
+};
 
 typedef struct lii_suspect {
     struct lii_suspect *next;
@@ -39,16 +44,22 @@ static void store_results(li_engine *engine)
         lii_call_flush(engine);
 }
 
-static void end_turn(li_engine *engine)
+static void let_others_start_locked(li_engine *engine)
 {
-    pthread_mutex_lock(&engine->lock);
-    engine->locked.suspects.is_running = 0;
     if (atomic_exchange(&engine->is_isolating, 0))
         lii_lanes_wake_locked(engine);
-    if (engine->locked.suspects.first)
-        lii_timer_set_locked(engine, &engine->locked.suspects.timer, lii_now_ns(engine));
-    else
-        engine->locked.suspects.overdue_ns = 0;
+}
+
+/* The timer is set even if no suspect waits, so that it does not stay at alone_until_ns. */
+static void end_turn(li_engine *engine)
+{
+    uint64_t now_ns = lii_now_ns(engine);
+
+    pthread_mutex_lock(&engine->lock);
+    engine->locked.suspects.is_running = 0;
+    engine->locked.suspects.renew_ns = now_ns + RENEW_MS * LI_MS_NS;
+    let_others_start_locked(engine);
+    lii_timer_set_locked(engine, &engine->locked.suspects.timer, now_ns);
     pthread_mutex_unlock(&engine->lock);
 }
 
@@ -66,8 +77,6 @@ static int isolate_locked(li_engine *engine)
 {
     li_queue_stats stats = { sizeof stats, 0, 0, 0, UINT64_MAX };
 
-    if (engine->locked.suspects.overdue_ns == 0)
-        engine->locked.suspects.overdue_ns = lii_now_ns(engine) + LII_OWED_LIMIT_S * LI_SECOND_NS;
     atomic_store(&engine->is_isolating, 1);
     engine->queue_ops.stats(engine->queue, UINT32_MAX, &stats);
     return stats.leased <= engine->locked.suspects.n_waiting + engine->locked.unsettled.n;
@@ -102,17 +111,29 @@ static int offer_locked(li_engine *engine, const lii_suspect *s, int was_offered
     return 1;
 }
 
+/* Makes the timer end the isolation, if the running suspect has not ended by then. */
+static void limit_isolation_locked(li_engine *engine)
+{
+    if (atomic_load(&engine->is_isolating))
+        lii_timer_set_locked(engine, &engine->locked.suspects.timer, engine->locked.suspects.alone_until_ns);
+}
+
 /* Takes the first suspect off the list if its turn has come. It must go back to the queue unless *may_start is 1. */
 static lii_suspect *begin_turn_locked(li_engine *engine, int *may_start)
 {
     lii_suspect *s = engine->locked.suspects.first;
     int was_isolating = atomic_load(&engine->is_isolating);
     int was_offered = lii_offer_withdraw_locked(engine, &engine->locked.suspects.offer);
+    int runs_alone = lii_now_ns(engine) < engine->locked.suspects.alone_until_ns;
 
+    if (!runs_alone)
+        let_others_start_locked(engine);
+    if (engine->locked.suspects.is_running)
+        limit_isolation_locked(engine);
     if (!s || engine->locked.suspects.is_running)
         return NULL;
     *may_start = lii_lane_may_start_locked(s->lane);
-    if (*may_start && !isolate_locked(engine)) {
+    if (*may_start && runs_alone && !isolate_locked(engine)) {
         look_again_locked(engine, !was_isolating);
         return NULL;
     }
@@ -125,7 +146,9 @@ static lii_suspect *begin_turn_locked(li_engine *engine, int *may_start)
     if (!s->next)
         engine->locked.suspects.last = NULL;
     engine->locked.suspects.n_waiting--;
+    s->lane->n_suspects--;
     engine->locked.suspects.is_running = 1;
+    limit_isolation_locked(engine);
     return s;
 }
 
@@ -136,8 +159,8 @@ static void log_suspect(const lii_suspect *s)
     li_id_format(&s->lease.header->id, id);
     lii_log(
         s->lane->engine->logger, LI_LOG_WARN,
-        "%s %s: this event was interrupted twice in a row, so it runs alone, and no other event starts until it ends",
-        s->lane->name, id);
+        "%s %s: this event was interrupted twice in a row, so it runs alone; other events wait for at most %d seconds",
+        s->lane->name, id, ALONE_MS / 1000);
 }
 
 static void run_next(lii_timer *timer)
@@ -162,6 +185,15 @@ static void run_next(lii_timer *timer)
     lii_free(&engine->allocator, s);
 }
 
+static void renew_isolation_locked(li_engine *engine)
+{
+    uint64_t now_ns = lii_now_ns(engine);
+    int has_suspects = engine->locked.suspects.first || engine->locked.suspects.is_running;
+
+    if (!has_suspects && now_ns >= engine->locked.suspects.renew_ns)
+        engine->locked.suspects.alone_until_ns = now_ns + ALONE_MS * LI_MS_NS;
+}
+
 static li_status append(li_engine *engine, lii_suspect *s)
 {
     lii_timer *timer = &engine->locked.suspects.timer;
@@ -175,8 +207,10 @@ static li_status append(li_engine *engine, lii_suspect *s)
         timer->user = engine;
     }
     if (status == LI_OK) {
+        renew_isolation_locked(engine);
         LII_LIST_ADD(engine->locked.suspects.first, engine->locked.suspects.last, s);
         engine->locked.suspects.n_waiting++;
+        s->lane->n_suspects++;
     }
     pthread_mutex_unlock(&engine->lock);
     return status;
@@ -199,34 +233,6 @@ void lii_suspect_add(lii_lane *lane, const li_lease *lease)
         return;
     }
     run_next(&engine->locked.suspects.timer);
-}
-
-/* A lane that is woken while a suspect runs alone is stopped. */
-static int holds_up_others_locked(li_engine *engine)
-{
-    const li_function *function;
-    size_t at = 0;
-
-    while ((function = lii_function_next_locked(engine, &at)) != NULL)
-        for (lii_lane *lane = function->locked.lanes; lane; lane = lane->next)
-            if (lane->is_stopped && lii_lane_may_start_locked(lane))
-                return 1;
-    return engine->locked.suspects.n_waiting > 0;
-}
-
-li_status lii_suspects_check(li_engine *engine, li_error *err)
-{
-    int is_overdue;
-
-    pthread_mutex_lock(&engine->lock);
-    is_overdue = engine->locked.suspects.overdue_ns != 0 && lii_now_ns(engine) >= engine->locked.suspects.overdue_ns &&
-                 holds_up_others_locked(engine);
-    pthread_mutex_unlock(&engine->lock);
-    if (!is_overdue)
-        return LI_OK;
-    return lii_error(
-        err, LI_E_IO, LI_DETAIL_NONE, "queue",
-        "no other event starts, because those that were interrupted twice run alone; a kill now would fail the running one");
 }
 
 void lii_suspects_free(li_engine *engine)

@@ -190,7 +190,7 @@ static li_status sync_queue(lii_sq *q, li_error *err)
         atomic_store(&q->is_broken, 1);
     if (atomic_load(&q->is_broken))
         return lii_sq_check(q, err);
-    return LI_OK;
+    return lii_sq_check_files(q, err);
 }
 
 static int has_row_to_settle(const lii_outbox *box)
@@ -366,7 +366,8 @@ static li_status resolve_path(lii_outbox *box, li_slice path, li_error *err)
 
 static li_status start_outbox(lii_outbox *box, li_slice path, li_error *err)
 {
-    li_private_feeder feeder = { poll_outbox, free_outbox, box, box->path, box->wal_path, WATCHED_POLL_MS };
+    li_private_feeder feeder = { poll_outbox,     free_outbox,        box, box->path, box->wal_path,
+                                 WATCHED_POLL_MS, lii_outbox_find_due };
     li_error why = LI_ERROR_INIT;
     li_status status = resolve_path(box, path, err);
 

@@ -66,6 +66,7 @@ li_status lii_outbox_claim(lii_outbox *box, li_error *err); /* claims a batch of
 li_status lii_outbox_read(lii_outbox *box, li_error *err);  /* reads the rows that this queue has claimed */
 li_status lii_outbox_settle(lii_outbox *box, li_error *err);
 void lii_outbox_free_rows(lii_outbox *box);
+int32_t lii_outbox_find_due(void *box, char *function, size_t size); /* see li_private_feeder */
 li_status lii_outbox_result(lii_outbox *box, int rc, li_error *err); /* turns SQLite's status into ours */
 li_status lii_outbox_error(sqlite3 *db, const char *path, int rc,
                            li_error *err); /* the same for a failure of any connection */

@@ -195,6 +195,33 @@ li_status lii_outbox_end_writing(lii_outbox *box, int rc, li_error *err)
 
 /* ---- reading */
 
+/* The name comes from the application, and must not be able to forge a line of the log. */
+static void copy_printable(char *out, size_t size, const unsigned char *text)
+{
+    snprintf(out, size, "%s", text ? (const char *)text : "");
+    for (char *c = out; *c; c++)
+        if (*c < ' ' || *c > '~')
+            *c = '?';
+}
+
+/* It does not use the column claim, which a migration may have dropped. */
+int32_t lii_outbox_find_due(void *self, char *function, size_t size)
+{
+    static const char sql[] = "SELECT substr(function, 1, 200) FROM lambdainvoke_outbox "
+                              "WHERE error IS NULL AND (run_at IS NULL OR run_at <= ?2 / 1000.0) LIMIT 1";
+    lii_outbox *box = self;
+    sqlite3_stmt *st;
+    int rc;
+
+    if (!box->q->outbox_db || prepare_with(box, sql, (int64_t)li_engine_now_ms(box->engine), &st) != SQLITE_OK)
+        return 1;
+    rc = sqlite3_step(st);
+    if (rc == SQLITE_ROW)
+        copy_printable(function, size, sqlite3_column_text(st, 0));
+    sqlite3_finalize(st);
+    return rc != SQLITE_DONE;
+}
+
 /* NULL leaves *out empty. Text is converted to UTF-8, and a blob is not. Returns 0 if memory has run out. */
 static int copy_column(lii_outbox *box, sqlite3_stmt *st, int i, li_slice *out)
 {

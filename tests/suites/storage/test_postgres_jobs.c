@@ -7,6 +7,7 @@
 #include "support/pacing_cases.h"
 #include "support/record_cases.h"
 #include "support/threaded_cases.h"
+#include "support/wait.h"
 
 static pg_server server;
 
@@ -59,6 +60,31 @@ START_TEST(test_the_age_of_an_event_that_sql_has_delayed_counts_from_its_due_tim
     w.script.fail_times = 1;
     advance_s(&w, 36500 * DAY_S); /* the database has the real time */
     ck_assert_int_eq(w.script.runs, 2);
+}
+END_TEST
+
+static uint64_t oldest_due_hours(li_engine *engine)
+{
+    li_metrics metrics = LI_METRICS_INIT;
+
+    ck_assert_int_eq(li_metrics_get(engine, NULL, 0, &metrics), LI_OK);
+    return metrics.oldest_due_age_ms / 3600000;
+}
+
+START_TEST(test_a_process_without_the_handler_has_the_age_of_the_oldest_due_job)
+{
+    li_engine *observer;
+
+    pg_ask(&server, "SELECT lambdainvoke.submit('scripted', '{}') FROM generate_series(1, 2)");
+    pg_ask(&server, "UPDATE lambdainvoke.event SET due = due - 2 * 3600000 - "
+                    "(key = (SELECT min(key) FROM lambdainvoke.event))::int * 3 * 3600000 - 60000");
+    ck_assert_int_eq(li_jobs_open(&observer, li_part_postgres(), pg_uri(&server, ""), NULL, NULL, &why), LI_OK);
+    WAIT_UNTIL(oldest_due_hours(observer) == 5);
+    pg_ask(&server, "DELETE FROM lambdainvoke.event WHERE key = (SELECT min(key) FROM lambdainvoke.event)");
+    WAIT_UNTIL(oldest_due_hours(observer) == 2);
+    pg_ask(&server, "DELETE FROM lambdainvoke.event");
+    WAIT_UNTIL(oldest_due_hours(observer) == 0);
+    ck_assert_int_eq(li_engine_free(observer), LI_OK);
 }
 END_TEST
 
@@ -233,6 +259,7 @@ Suite *suite_postgres_jobs(void)
     tcase_add_test(tcase, test_a_process_without_the_destination_leaves_a_record_to_others);
     tcase_add_test(tcase, test_a_unique_key_is_shared_by_engines_and_freed_by_the_one_that_ends_its_event);
     tcase_add_test(tcase, test_the_age_of_an_event_that_sql_has_delayed_counts_from_its_due_time);
+    tcase_add_test(tcase, test_a_process_without_the_handler_has_the_age_of_the_oldest_due_job);
     tcase_add_test(tcase, test_an_attempt_that_ends_clears_the_lost_starts_also_after_255_starts);
     tcase_add_test(tcase, test_the_tables_of_release_0_3_are_upgraded_by_an_engine_but_not_by_an_export);
     tcase_add_test(tcase, test_a_send_does_not_replace_a_job_that_is_about_to_be_cancelled);

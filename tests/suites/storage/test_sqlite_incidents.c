@@ -120,6 +120,28 @@ START_TEST(test_interrupted_jobs_run_together_after_one_kill_and_alone_after_two
 }
 END_TEST
 
+START_TEST(test_suspects_hold_up_other_jobs_for_30_seconds_in_all)
+{
+    in_killed_process(send_long_jobs);
+    in_killed_process(start_long_jobs);
+    start_long_jobs();
+    MUST(send_to("job"));
+    pass_seconds(5);
+    ck_assert_int_eq(rig.n_runs, 0);
+    pass_seconds(25);
+    ck_assert_int_eq(rig.n_runs, 1);
+    for (int n_done = 1; n_done <= N_LONG_JOBS; n_done++) {
+        ck_assert_int_eq(n_running, 1);
+        pass_time(100000);
+        MUST(li_invocation_respond(running[--n_running], NULL, 0));
+        pass_seconds(1);
+        MUST(send_to("job"));
+        pass_seconds(1);
+        ck_assert_int_eq(rig.n_runs, 1 + n_done);
+    }
+}
+END_TEST
+
 static int32_t take_a_second(li_invocation *invocation, void *environment, void *user)
 {
     rig.skipped_ms += 1000;
@@ -516,6 +538,7 @@ Suite *suite_sqlite_incidents(void)
 
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, test_interrupted_jobs_run_together_after_one_kill_and_alone_after_two, 0, 2);
+    tcase_add_test(tcase, test_suspects_hold_up_other_jobs_for_30_seconds_in_all);
     tcase_add_test(tcase, test_a_refused_upload_is_retried_and_one_over_the_limit_fails);
     tcase_add_loop_test(tcase, test_a_scheduled_run_that_the_queue_refuses_counts_as_missed, 0, 5);
     tcase_add_loop_test(tcase, test_a_dead_letter_waits_through_an_outage_and_a_restart_by_default, 0, 5);

@@ -170,33 +170,6 @@ START_TEST(test_a_hung_job_counts_until_its_caller_responds)
 }
 END_TEST
 
-START_TEST(test_a_hung_job_fails_the_health_check_if_it_holds_up_others)
-{
-    enum { NO_LIMIT, OWN_LIMIT, ACCOUNT_LIMIT };
-    li_invocation *hung;
-
-    start_worker(NULL);
-    MUST(li_jobs_register_poll(w.engine, "export", 100000, &why));
-    if (_i == OWN_LIMIT)
-        MUST(li_function_set_concurrency(w.engine, "export", LI_Z, 1, &why));
-    if (_i == ACCOUNT_LIMIT)
-        MUST(li_config_set(w.engine, "limits.account_concurrency", 1, &why));
-    submit("export", "{}", NULL);
-    hung = take(NULL);
-    MUST(li_function_pause(w.engine, "export", LI_Z, &why));
-    li_invocation_hold_clock(hung, 0);
-    advance_s(&w, 120);
-    MUST(li_engine_check_backends(w.engine, &why));
-    advance_s(&w, 20);
-    ck_assert_int_eq(li_engine_check_backends(w.engine, &why), _i == NO_LIMIT ? LI_OK : LI_E_IO);
-    if (_i != NO_LIMIT)
-        check_contains(why.text, "export: a job has timed out");
-    ck_assert_int_eq(li_respond(hung, NULL, 0), LI_E_STATE);
-    advance_s(&w, 1);
-    MUST(li_engine_check_backends(w.engine, &why));
-}
-END_TEST
-
 /* ---- errors */
 
 static void expect_both_ends(void *user, const li_job *job)
@@ -396,7 +369,6 @@ Suite *suite_sqlite_workers(void)
     tcase_add_loop_test(tcase, test_the_child_of_a_killed_worker_keeps_neither_lock_nor_socket, 0, N_FORKS);
     tcase_add_test(tcase, test_a_standby_waits_for_the_file);
     tcase_add_test(tcase, test_overwriting_a_row_of_the_store_writes_one_page);
-    tcase_add_loop_test(tcase, test_a_hung_job_fails_the_health_check_if_it_holds_up_others, 0, 3);
     suite_add_tcase(suite, tcase);
     return suite;
 }
