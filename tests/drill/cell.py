@@ -6,6 +6,7 @@ import dataclasses
 import itertools
 import os
 import re
+import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -48,6 +49,13 @@ class Worker(subprocess.Popen):
 
     def tell(self, command: str) -> None:
         print(command, file=self.stdin, flush=True)
+
+    @contextlib.contextmanager
+    def frozen(self) -> Iterator[None]:
+        self.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.pid, os.WSTOPPED)
+        yield
+        self.send_signal(signal.SIGCONT)
 
     def stop(self) -> None:
         self.may_exit = True

@@ -34,6 +34,8 @@ LACKS = {
     "consumer":    "only a consumer runs single records on all workers",
     "kafka":       "only Kafka has instance IDs, and metadata in its commits",
     "rabbitmq":    "only RabbitMQ has this type of queue",
+    "file":        "only a queue in SQLite is one file with one process",
+    "outbox":      "it reads no outbox",
     "service":     "worker.c does not call serve",
 }
 

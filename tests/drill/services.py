@@ -90,7 +90,7 @@ class WithOutbox(Service, Sqlite):
     """The application's database is not on the disk that fills up."""
 
     def __init__(self, listing: str, function: str) -> None:
-        super().__init__(listing, "jobs writes read-only", 4, function)
+        super().__init__(listing, "jobs writes read-only outbox", 4, function)
 
     def open(self, cell: Cell) -> dict[str, str]:
         self.shop = cell.stack.enter_context(contextlib.closing(sqlite3.connect("shop.db", timeout=LATENCY_S, isolation_level=None)))

@@ -100,7 +100,7 @@ class JobQueue(Subject):
 
 
 class Sqlite(JobQueue):
-    traits = {"jobs", "work", "writes", "read-only"}
+    traits = {"jobs", "work", "writes", "read-only", "file"}
 
     def open(self, cell: Cell) -> dict[str, str]:
         os.mkdir("data")

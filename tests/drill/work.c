@@ -85,9 +85,14 @@ int must_crash(const char *item)
 
 void begin_item(const char *item)
 {
+    unsigned delay_ms;
+
     note("begin", item);
-    if (must_crash(item))
-        raise(SIGKILL);
+    if (!must_crash(item))
+        return;
+    if (sscanf(item, "item-bad_crashing_%ums", &delay_ms) == 1)
+        usleep(delay_ms * 1000);
+    raise(SIGKILL);
 }
 
 int32_t work(const li_invocation *job, li_slice data, uint32_t attempt)
@@ -112,6 +117,10 @@ int32_t work(const li_invocation *job, li_slice data, uint32_t attempt)
         }
         usleep(POLL_US);
     }
+    while (strstr(item, "stalling") && exists("stall"))
+        usleep(POLL_US);
+    if (job && strstr(item, "stalling") && li_invocation_is_cancelled(job))
+        return LI_FAILED;
     if (sscanf(item, "item-held_%ums", &delay_ms) == 1)
         usleep(delay_ms * 1000);
     note("end", item);

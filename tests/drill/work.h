@@ -10,6 +10,8 @@
  *   stuck          it fails while the file "stuck" exists
  *   snoozing       it snoozes while the file "snooze" exists (only in worker.c)
  *   crashing       it kills the process while the file "crash" exists
+ *   bad_crashing_3000ms  it does so after that time
+ *   stalling       it ignores its timeout while the file "stall" exists (in worker.c, a function with a short timeout)
  *
  * Other kinds succeed at once. All kinds fail while the file "failing" exists. */
 #ifndef DRILL_WORK_H

@@ -236,7 +236,8 @@ static void add_jobs(void)
 
     must(li_destination_callback_new(take_dead_letter, NULL, &callback));
     must(li_destination_add(engine, "ledger:", LI_Z, &callback, &main_error));
-    add_function("work", handle_job);
+    if (!setting("LACKS_WORK"))
+        add_function("work", handle_job);
     add_function("bad", handle_job);
     config.max_retries = 0;
     config.on_failure = li_z(setting("ON_FAILURE"));
@@ -244,6 +245,8 @@ static void add_jobs(void)
     if (!setting("IS_JOB_QUEUE"))
         return;
     must(li_durable_add(engine, &main_error));
+    add_function("stalling", handle_job);
+    must(li_function_set_option(engine, "stalling", LI_OPTION_TIMEOUT_MS, 2000, NULL, &main_error));
     add_function("tick", handle_tick);
     add_function("durable", handle_execution);
     add_trigger("schedule", "tick", "{\"expression\":\"rate(1 minute)\"}");
@@ -304,6 +307,8 @@ static li_status submit(const char *item, const char *key, size_t *n_queued)
     if (key[0])
         options.unique_key = li_z(key);
     request.name = li_z(strstr(item, "bad") ? "bad" : "work");
+    if (strstr(item, "stalling"))
+        request.name = li_z("stalling");
     request.payload = li_z(payload);
     request.options = &options;
     return li_invoke_events(engine, &request, 1, NULL, n_queued, NULL);
@@ -355,6 +360,8 @@ static void run_command(const char *line)
         must(set_paused(value != 0));
     else if (sscanf(line, "hourly-limit %lld", &value) == 1)
         must(li_jobs_set_rate_limit(engine, "work", value, LI_HOUR_NS / LI_MS_NS, &main_error));
+    else if (strcmp(line, "drain\n") == 0)
+        li_engine_drain(engine);
     else if (strcmp(line, "stop\n") == 0)
         stop_cleanly();
     else
