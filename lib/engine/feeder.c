@@ -143,7 +143,7 @@ static const char *wait_cause(int32_t result)
     if (result == LI_PRIVATE_FEED_BUSY)
         return "the outbox's database is locked";
     if (result == LI_PRIVATE_FEED_FAILED)
-        return "the rows of the outbox cannot be read or moved; see the log";
+        return "the outbox's database cannot be read or written; see the log";
     return "another queue file has claimed those rows of the outbox; if it is gone, set their column claim to NULL";
 }
 

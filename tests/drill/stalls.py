@@ -45,23 +45,23 @@ def stall_handlers(cell: Cell) -> None:
 @row("crashing-job", "jobs", stream=("short",), may_repeat=True)
 def crash_beside_long_jobs(cell: Cell) -> None:
     """Two crashes make suspects of four long jobs too. New jobs must go on beside them, and only the crashing job may fail."""
-    def await_crash() -> None:
-        cell.worker.may_exit = True
-        with cell.no_stream():
-            cell.require("a crash", lambda: cell.worker.poll() is not None)
-            cell.worker = cell.start_worker()
+    workers = [cell.worker]
 
-    with cell.flag("crash"), cell.incident():
+    def restart_after_crash() -> bool:
+        if cell.worker.poll() is not None:
+            cell.worker = cell.start_worker()
+            workers.append(cell.worker)
+        cell.worker.may_exit = True
+        return True
+
+    with cell.flag("crash"), cell.no_stream(), cell.incident():
         with cell.holding(4) as long_jobs:
             culprit = cell.send("bad_crashing_3000ms")
-            await_crash()
-            await_crash()
-            cell.worker.may_exit = True
-            cell.require("a suspect", lambda: long_jobs & set(cell.ledger.texts("begin", who=cell.worker.name)))
+            cell.require("a long suspect", lambda: restart_after_crash() and len(workers) >= 3
+                         and long_jobs & set(cell.ledger.texts("begin", who=cell.worker.name)))
             job = cell.send("short")
             cell.check(3, cell.until(lambda: job in cell.ledger.texts("end"), ALONE_S + 10), "new jobs wait for the long suspects")
-        await_crash()
-        cell.until(lambda: cell.ledger.texts("dead"), RECOVERY_S)
+        cell.until(lambda: restart_after_crash() and cell.ledger.texts("dead"), RECOVERY_S)
         cell.check(1, cell.ledger.texts("dead") == [culprit], f"{culprit} is not the only failed job: {cell.ledger.texts('dead')}")
 
 
