@@ -93,17 +93,17 @@ def run_services(server: Database, program: str, duration_s: int, folder: Path) 
     return jobs
 
 
-def read_ledger(path: Path) -> tuple[dict[str, float], Counter[str], set[int]]:
-    """Return the first start of each job, the number of its ends, and the children's pids."""
-    starts: dict[str, float] = {}
-    ends: Counter[str] = Counter()
+def read_ledger(path: Path) -> tuple[dict[str, list[float]], set[str], set[int]]:
+    """Return the starts of each job, the jobs that have ended, and the children's pids."""
+    starts: dict[str, list[float]] = {}
+    ends = set()
     children = set()
     for what, job_id, at, pid in map(str.split, read_lines(str(path))):
         children.add(int(pid))
         if what == "start":
-            starts.setdefault(job_id, float(at))
+            starts.setdefault(job_id, []).append(float(at))
         else:
-            ends[job_id] += 1
+            ends.add(job_id)
     return starts, ends, children
 
 
@@ -120,15 +120,15 @@ def judge(jobs: dict[str, Job], kept: set[str], folder: Path) -> list[str]:
     failures = set(re.findall(r"risky (\S+): invocation failed: ([\w.]+)", (folder / "log").read_text()))
     good = {job_id for job_id, job in jobs.items() if job.kind == "good"}
     bad = set(jobs) - good
-    waits = sorted(starts.get(job_id, float("inf")) - jobs[job_id].sent_at for job_id in good)
+    waits = sorted(min(starts.get(job_id, [float("inf")])) - jobs[job_id].sent_at for job_id in good)
     n_prompt = len([wait for wait in waits if wait <= 1])
     sent_times = [job.sent_at for job in jobs.values()]
     print(f"{len(good)} good and {len(bad)} bad jobs in {max(sent_times) - min(sent_times):.0f} s; "
-          f"{len([job_id for job_id in good if ends[job_id] > 1])} good jobs ran twice")
+          f"{len([job_id for job_id in good if len(starts.get(job_id, [])) > 1])} good jobs started again")
     print(f"{100 * n_prompt / len(good):.2f} % of the good jobs started within a second (aim: 99 %); "
           f"median {waits[len(waits) // 2]:.3f} s, 99th percentile {waits[len(waits) * 99 // 100]:.3f} s, longest {waits[-1]:.3f} s")
     rules = {
-        "good jobs are lost": good - set(ends),
+        "good jobs are lost": good - ends,
         "good jobs have failed": good & (kept | {job_id for job_id, _ in failures}),
         "bad jobs are not kept as failed": bad - kept,
         "the log does not name bad jobs with their cause": {job_id for job_id in bad if (job_id, ERRORS[jobs[job_id].kind]) not in failures},

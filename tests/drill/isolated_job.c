@@ -10,7 +10,7 @@
 
 #include "../../examples/isolated/risky.h"
 
-enum { MEGABYTE = 1 << 20, TOO_MANY_MEGABYTES = 400, WORK_US = 5000 };
+enum { MEGABYTE = 1 << 20, TOO_MANY_MEGABYTES = 400, WORK_US = 5000, SLOW_WORK_US = 200000 };
 
 static void note(li_invocation *job, const char *what)
 {
@@ -51,7 +51,8 @@ int32_t risky(li_invocation *job, void *environment, void *user)
         exceed_memory();
     if (!memmem(payload, len, "good", 4))
         pause();
-    usleep(WORK_US);
+    /* One job in 16 is slow, so that a SIGKILL interrupts good jobs too. */
+    usleep(li_invocation_get_request_id(job)[0] == '0' ? SLOW_WORK_US : WORK_US);
     note(job, "end");
     return LI_DONE;
 }
