@@ -200,7 +200,6 @@ static int is_on_own_thread_locked(const li_engine *engine)
     return 0;
 }
 
-/* Opens the lock for a moment. */
 static void refuse_new_work_locked(li_engine *engine)
 {
     if (lii_phase(engine) >= LII_PHASE_STOPPING)
@@ -210,7 +209,6 @@ static void refuse_new_work_locked(li_engine *engine)
     else
         atomic_store(&engine->phase, LII_PHASE_STOPPING);
     pthread_cond_broadcast(&engine->changed); /* for li_next */
-    lii_stop_excuse_running_locked(engine);
 }
 
 li_status li_engine_close(li_engine *engine, uint64_t grace_ms, li_interruptible may_interrupt, void *user)
@@ -225,6 +223,7 @@ li_status li_engine_close(li_engine *engine, uint64_t grace_ms, li_interruptible
     pthread_mutex_lock(&engine->lock);
     atomic_store(&engine->is_closed, 1);
     refuse_new_work_locked(engine);
+    lii_stop_excuse_running_locked(engine);
     is_inside = lii_inside(engine) || is_on_own_thread_locked(engine);
     pthread_mutex_unlock(&engine->lock);
     if (is_inside)

@@ -245,6 +245,8 @@ void lii_stop_prepare_for_exit(li_engine *engine)
 
 void lii_stop_excuse_running_locked(li_engine *engine)
 {
+    if (lii_inside(engine) || atomic_exchange(&engine->excuses_starts, 1))
+        return;
     pthread_mutex_unlock(&engine->lock);
     lii_call_interrupt_soon(engine);
     pthread_mutex_lock(&engine->lock);
@@ -283,10 +285,11 @@ li_status li_engine_drain(li_engine *engine)
         atomic_store(&engine->phase, LII_PHASE_DRAINING);
         lii_lanes_wake_locked(engine);
         lii_offers_review_locked(engine);
-        lii_stop_excuse_running_locked(engine);
         give_back_locked(engine);
         drain_mappings_locked(engine);
     }
+    if (lii_phase(engine) != LII_PHASE_RUNNING)
+        lii_stop_excuse_running_locked(engine);
     has_work = lii_has_work_locked(engine);
     pthread_mutex_unlock(&engine->lock);
     if (has_work)
@@ -331,10 +334,10 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_
 
     pthread_mutex_lock(&engine->lock);
     is_threaded = atomic_load(&engine->is_threaded);
-    if (is_threaded && lii_phase(engine) < LII_PHASE_STOPPING) {
+    if (is_threaded && lii_phase(engine) < LII_PHASE_STOPPING)
         lii_stop_begin_locked(engine);
+    if (lii_phase(engine) != LII_PHASE_RUNNING)
         lii_stop_excuse_running_locked(engine);
-    }
     if (lii_phase(engine) == LII_PHASE_RUNNING || lii_inside(engine)) {
         pthread_mutex_unlock(&engine->lock);
         if (!lii_inside(engine))
@@ -355,6 +358,7 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_
         atomic_store(&engine->phase, LII_PHASE_STOPPING);
         allow_last_takes_locked(engine, 0);
     } else if (is_stopped) {
+        atomic_store(&engine->excuses_starts, 0);
         atomic_store(&engine->phase, LII_PHASE_RUNNING);
         lii_lanes_wake_locked(engine);
     }

@@ -11,7 +11,7 @@ enum { LII_STOP_POLL_MS = 5 };
 void lii_stop_begin_locked(li_engine *engine);
 
 /* Tells the queue that the running events will not have crashed the process. Call it after the engine has left
- * LII_PHASE_RUNNING. It opens the lock for a moment. */
+ * LII_PHASE_RUNNING. It does nothing inside a handler, which may be calling exit. It opens the lock for a moment. */
 void lii_stop_excuse_running_locked(li_engine *engine);
 
 /* li_engine_stop without its checks and its report. While it waits for workers, it calls keeps_waiting_locked, which

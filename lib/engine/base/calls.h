@@ -87,13 +87,13 @@ static inline void lii_call_interrupt_soon(li_engine *engine)
         engine->queue_ops.interrupt(engine->queue);
 }
 
-/* The phase is read after the start, so that this call and the beginning of a stop cannot miss each other. */
+/* The flag is read after the start, so that this call and the beginning of a stop cannot miss each other. */
 static inline void lii_call_start(li_engine *engine, uint64_t token, uint32_t starts)
 {
     lii_outage_begin_call(&engine->outages.queue, LII_METHOD_START);
     engine->queue_ops.start(engine->queue, token, starts);
     lii_outage_end_call(&engine->outages.queue, LII_METHOD_START);
-    if (lii_phase(engine) != LII_PHASE_RUNNING)
+    if (atomic_load(&engine->excuses_starts))
         lii_call_interrupt_soon(engine);
 }
 

@@ -4,6 +4,7 @@
 #include <lambdainvoke/jobs.h>
 #include <lambdainvoke/postgres.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdatomic.h>
 
 #include "support/fixture.h"
@@ -194,13 +195,22 @@ static void begin_close(void)
     MUST(li_engine_close(jobs, 0, NULL, NULL));
 }
 
+static void *drain_engine(void *engine)
+{
+    li_engine_drain(engine);
+    return NULL;
+}
+
 /* The job has its lease when the drain begins, and its handler starts afterwards. */
 static int32_t drain_in_init(li_init *init, void *user, void **environment)
 {
+    pthread_t outside;
+
     (void)init;
     (void)environment;
     (void)user;
-    li_engine_drain(jobs);
+    ck_assert_int_eq(pthread_create(&outside, NULL, drain_engine, jobs), 0);
+    pthread_join(outside, NULL);
     return LI_DONE;
 }
 
@@ -258,6 +268,39 @@ static int attempt_after_kill(int storage, void (*begin)(void), int is_restarted
 START_TEST(test_rel_65_a_kill_after_a_drain_stop_or_close_has_begun_is_no_crash)
 {
     ck_assert_int_eq(attempt_after_kill(_i % N_STORAGES, beginnings[_i / N_STORAGES], 0), 1);
+}
+END_TEST
+
+/* This is what a static engine's destructor, or atexit, does when the handler calls exit. */
+static int32_t end_engine_and_process(li_invocation *invocation, void *environment, void *user)
+{
+    (void)invocation;
+    (void)environment;
+    (void)user;
+    li_engine_drain(jobs);
+    li_engine_stop(jobs, 1000, NULL, NULL);
+    li_engine_close(jobs, 1000, NULL, NULL);
+    _exit(3);
+}
+
+START_TEST(test_rel_65_a_handler_that_ends_the_engine_and_exits_has_crashed)
+{
+    pid_t child = fork();
+
+    if (child == 0) {
+        open_jobs(SQLITE);
+        MUST(li_function_add(jobs, "long", end_engine_and_process, NULL, &err));
+        send_job();
+        await_start();
+    }
+    ck_assert_int_eq(waitpid(child, NULL, 0), child);
+    open_jobs(SQLITE);
+    MUST(li_function_add(jobs, "long", never_respond, NULL, &err));
+    await_start();
+    ck_assert_int_eq(attempt, 2);
+    MUST(li_respond(pending, "1", 1));
+    MUST(li_engine_shutdown(jobs, 0, NULL, &err));
+    MUST(li_engine_free(jobs));
 }
 END_TEST
 
@@ -468,6 +511,7 @@ Suite *suite_postgres_shutdown(void)
                         sizeof outages / sizeof outages[0]);
     tcase_add_test(c, test_rel_65_the_end_of_an_engine_interrupts_a_connection_attempt);
     tcase_add_test(c, test_rel_65_a_slow_server_has_until_the_deadline_to_store_results);
+    tcase_add_test(c, test_rel_65_a_handler_that_ends_the_engine_and_exits_has_crashed);
     tcase_add_loop_test(c, test_rel_65_a_kill_after_a_drain_stop_or_close_has_begun_is_no_crash, 0,
                         N_STORAGES * sizeof beginnings / sizeof beginnings[0]);
     tcase_add_loop_test(c, test_rel_65_an_engine_that_is_started_again_counts_crashes_again, 0, N_STORAGES);
