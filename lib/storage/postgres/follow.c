@@ -237,9 +237,11 @@ static void renew_lock(lii_pg *q)
 /* ---- changes */
 
 /* Adds a li_store_change for each row of the result, and after a reload, a removal for each known key that has no
- * row. */
+ * row. A reload means that the database was restored, unless this process has fallen behind the log of changes. */
 static li_status list_changes_locked(lii_pg *q, const PGresult *result, int is_reload, lii_buf *list)
 {
+    enum { LOGGED_CHANGES = 10000 }; /* see log_change in tables.c */
+    int is_behind = lii_pg_number(result, 0, 0) >= q->following.applied.revision + LOGGED_CHANGES;
     const lii_table_slot *slot;
     size_t at;
     int i;
@@ -260,7 +262,7 @@ static li_status list_changes_locked(lii_pg *q, const PGresult *result, int is_r
             { k->text, k->table_len }, { k->text + k->table_len + 1, k->len - k->table_len - 1 }, { "", 0 }, 1, 0
         };
 
-        if (lii_slice_is(c.table, "function") || lii_slice_is(c.table, "trigger"))
+        if (!is_behind && (lii_slice_is(c.table, "function") || lii_slice_is(c.table, "trigger")))
             c.reserved = LII_ROW_IS_LOST;
         if (k->n_reloads != q->following.n_reloads)
             lii_buf_add(list, &c, sizeof c);
