@@ -36,7 +36,8 @@ typedef struct li_trigger_spec {
     int32_t is_disabled;    /* 1: the trigger starts disabled */
     uint32_t flags;         /* 0, LI_TRIGGER_BY_FORM for li_trigger_add, or LI_TRIGGER_DECLARED for li_trigger_put */
     li_slice unique_key;    /* of the events of a "schedule" (event.h). A run is skipped, with a warning, while an event of the
-                             * function with this key waits, runs or retries. {NULL, 0}: none. Since 0.9 */
+                             * function with this key waits, runs or retries. A declaration with another key than the
+                             * stored one counts as changed. {NULL, 0}: none. Since 0.9 */
 } li_trigger_spec;
 #define LI_TRIGGER_SPEC_INIT \
     { sizeof(li_trigger_spec), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0, 0u, { NULL, 0 } }

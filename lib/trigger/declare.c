@@ -197,7 +197,9 @@ static li_trigger *find_by_content(const trigger_declaration *d)
 /* An empty key is invalid, so it must not pass for none. */
 static int has_declared_key(const li_trigger *t, const li_trigger_spec *spec)
 {
-    return !t->unique_key.ptr == !spec->unique_key.ptr && lii_slice_equal(t->unique_key, spec->unique_key);
+    if (!t->unique_key.ptr || !spec->unique_key.ptr)
+        return t->unique_key.ptr == spec->unique_key.ptr;
+    return lii_slice_equal(t->unique_key, spec->unique_key);
 }
 
 /* Updates that were made since an earlier run's declaration stay, as with functions. */
