@@ -60,6 +60,7 @@ static void note_change(feeding *f)
 
     pthread_mutex_lock(&f->engine->lock);
     f->locked.has_changed = 1;
+    f->engine->locked.outbox.has_changed = 1;
     if (f->timer.node.place != 0 && f->locked.due_ns > later_of(now_ns, f->locked.earliest_ns)) {
         schedule_locked(f, now_ns);
         pthread_cond_broadcast(&f->engine->changed); /* li_next waits for this in a driven engine */
@@ -161,9 +162,10 @@ static void report_waiting_rows(feeding *f, int32_t result)
     f->look_ns = now_ns + LI_SECOND_NS;
     is_waiting = !has_moved && f->feeder.find_due(f->feeder.self, function, sizeof function);
     pthread_mutex_lock(&engine->lock);
-    if (!engine->locked.outbox.is_attached)
+    if (engine->locked.outbox.read_ns == 0)
         engine->locked.outbox.stall.since_ns = now_ns;
-    engine->locked.outbox.is_attached = 1;
+    engine->locked.outbox.read_ns = now_ns;
+    engine->locked.outbox.has_changed = 0;
     engine->locked.outbox.cause = is_waiting ? wait_cause(result) : NULL;
     memcpy(engine->locked.outbox.function, function, sizeof function);
     if (!is_waiting)

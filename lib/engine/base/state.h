@@ -241,10 +241,15 @@ struct li_engine {
             size_t n;
             lii_lane *blocked_first; /* waiting for a free slot, longest first */
             lii_lane *blocked_last;
-            uint64_t n_ends_seen;    /* event/stalls.c: external_ends at its last look */
         } lanes;
+        struct {                 /* event/stalls.c */
+            uint64_t last_ns;
+            uint64_t started_ns; /* the last look that has found a start */
+            uint64_t before_start_ns; /* the look before that one */
+        } looks;
         struct {                 /* feeder.c writes it for event/stalls.c */
-            int is_attached;
+            uint64_t read_ns;    /* when it last looked for due rows; 0: it never has */
+            int has_changed;     /* its files were written since */
             int has_progress;    /* since stalls.c has looked, rows have become events, or none was due */
             const char *cause;   /* why a due row waits; NULL: none does, as far as the feeder knows */
             char function[72];   /* of that row; empty if it cannot be read */

@@ -10,6 +10,7 @@
 #include "engine/event/event.h"
 
 #define STALL_NS (LII_OWED_LIMIT_S * LI_SECOND_NS)
+#define RECENT_NS (10 * LI_SECOND_NS) /* two looks of an idle timekeeper */
 #define EXPLAINED NULL
 #define DRAINING "the engine is draining; a drain starts no stored work, so stop the engine after it"
 #define OVERRUN "a handler has timed out and still counts toward the concurrency limit; it must return or respond"
@@ -18,10 +19,10 @@
 typedef struct stall_look {
     li_engine *engine;
     uint64_t now_ns;
-    int has_job_ended;    /* in poll mode, since the last look */
-    int has_overrun_pool; /* a handler that has timed out holds unreserved concurrency; -1: not known yet */
-    li_error first;       /* the first stall; its status is LI_OK if there is none */
-    li_error news;        /* the first one that has not been logged */
+    int has_running_handler; /* on a worker, and inside its timeout */
+    int has_overrun_pool;    /* a handler that has timed out holds unreserved concurrency; -1: not known yet */
+    li_error first;          /* the first stall; its status is LI_OK if there is none */
+    li_error news;           /* the first one that has not been logged */
 } stall_look;
 
 /* ---- why events wait */
@@ -64,42 +65,51 @@ static const char *slot_cause_locked(stall_look *look, const li_function *functi
 }
 
 /* The engine does not know how many callers there are. Another function's job may hold ours if callers ask for any
- * function, or if no job ends at all. */
-static const char *caller_cause_locked(const stall_look *look, li_function *function)
+ * function, or if no other job has started during this wait. */
+static const char *caller_cause_locked(const stall_look *look, const lii_lane *lane)
 {
     li_engine *engine = look->engine;
-    int may_share_callers = atomic_load(&engine->has_asked_for_any) || !look->has_job_ended;
+    int has_other_started = engine->locked.looks.before_start_ns >= lane->stall.since_ns;
+    int may_share_callers = atomic_load(&engine->has_asked_for_any) || !has_other_started;
 
-    if (lii_has_invocations_locked(function) || (may_share_callers && atomic_load(&engine->external) > 0))
+    if (lii_has_invocations_locked(lane->function) || (may_share_callers && atomic_load(&engine->external) > 0))
         return EXPLAINED;
-    return has_overrun_slot_locked(function) ? OVERRUN : "no caller asks for them in poll mode";
+    return has_overrun_slot_locked(lane->function) ? OVERRUN : "no caller asks for them in poll mode";
 }
 
 /* Nothing watches the timeout of a handler inside a step, so the longest of all timeouts stands in for it. */
 static const char *step_cause_locked(const stall_look *look)
 {
     li_engine *engine = look->engine;
-    uint64_t late_ns = engine->outages.watch_ns + LI_SECOND_NS;
+    uint64_t active_ns = engine->outages.watch_ns;
 
+    if (atomic_load(&engine->external) > 0) /* the callers of li_next step the engine, and are busy */
+        return EXPLAINED;
+    if (engine->locked.timers.stepping == 0 && look->now_ns < active_ns + LI_SECOND_NS)
+        return EXPLAINED;
     if (engine->locked.timers.stepping == 0)
-        return look->now_ns < late_ns ? EXPLAINED : "the program no longer steps the engine, which has no workers";
-    if (look->now_ns < late_ns + atomic_load(&engine->longest_ms) * LI_MS_NS)
+        return "the program no longer steps the engine, which has no workers";
+    if (engine->locked.looks.started_ns > active_ns)
+        active_ns = engine->locked.looks.started_ns;
+    if (look->now_ns < active_ns + atomic_load(&engine->longest_ms) * LI_MS_NS)
         return EXPLAINED;
     return "a handler has outlasted its timeout, and blocks the engine's step";
 }
 
-/* For a timer that is due, and has not run. */
+/* For a timer that is due, and has not run. A look may miss quick handlers, so recent starts count too. */
 static const char *thread_cause_locked(const stall_look *look)
 {
     li_engine *engine = look->engine;
 
     if (!atomic_load(&engine->is_threaded))
         return step_cause_locked(look);
-    if (engine->locked.timers.n_idle > 0)
-        return "the workers are idle";
     if (engine->locked.workers.n_alive - engine->locked.workers.n_stuck < engine->locked.workers.n_wanted)
         return "handlers that have timed out hold the workers, and no more threads can be started (limits.max_threads)";
-    return EXPLAINED;
+    if (engine->locked.timers.n_idle > 0)
+        return "the workers are idle";
+    if (look->has_running_handler || look->now_ns < engine->locked.looks.started_ns + RECENT_NS)
+        return EXPLAINED;
+    return "the workers are blocked outside a handler, such as in the logger or another callback";
 }
 
 static int is_rate_limited_locked(const stall_look *look, const li_function *function)
@@ -137,21 +147,21 @@ static const char *lane_cause_locked(stall_look *look, lii_lane *lane)
     if (lane->n_suspects > 0 && engine->locked.suspects.is_running)
         return "events that were interrupted twice run one at a time; a kill now would fail the running one";
     if (lii_code_is_pulled(engine, code))
-        return caller_cause_locked(look, function);
+        return caller_cause_locked(look, lane);
     if (lacks_turn || lane->n_suspects > 0)
         return thread_cause_locked(look);
     return "the queue does not hand them out; see the log";
 }
 
+/* The feeder's own cause counts only while it gets turns. */
 static const char *outbox_cause_locked(const stall_look *look)
 {
     li_engine *engine = look->engine;
+    const char *cause = engine->locked.outbox.cause;
 
-    if (engine->locked.outbox.cause)
-        return lii_phase(engine) == LII_PHASE_DRAINING ? DRAINING : engine->locked.outbox.cause;
-    if (!atomic_load(&engine->is_threaded) && atomic_load(&engine->external) > 0) /* the callers of li_next are busy */
-        return EXPLAINED;
-    return thread_cause_locked(look);
+    if (look->now_ns >= engine->locked.outbox.read_ns + RECENT_NS)
+        return cause || engine->locked.outbox.has_changed ? thread_cause_locked(look) : EXPLAINED;
+    return cause && lii_phase(engine) == LII_PHASE_DRAINING ? DRAINING : cause;
 }
 
 /* ---- the rule */
@@ -222,28 +232,47 @@ static void judge_outbox_locked(stall_look *look)
         note_stall(look, stall, "rows", "the outbox", cause);
 }
 
+/* The drain of a shutdown ends by itself. */
 static int is_judged(const li_engine *engine)
 {
-    return !engine->is_virtual && atomic_load(&engine->running_since_ns) != 0 &&
-           lii_phase(engine) <= LII_PHASE_DRAINING;
+    if (engine->is_virtual || lii_is_ending(engine))
+        return 0;
+    return atomic_load(&engine->running_since_ns) != 0 && lii_phase(engine) <= LII_PHASE_DRAINING;
+}
+
+static int has_any_progress_locked(const li_engine *engine)
+{
+    for (size_t i = 0; i < engine->locked.lanes.n; i++)
+        if (engine->locked.lanes.by_number[i] && atomic_load(&engine->locked.lanes.by_number[i]->has_progress))
+            return 1;
+    return 0;
+}
+
+static void begin_look_locked(stall_look *look)
+{
+    li_engine *engine = look->engine;
+
+    look->now_ns = lii_now_ns(engine);
+    look->has_running_handler = lii_watch_first_due(engine, look->now_ns) != LI_NEVER;
+    if (has_any_progress_locked(engine)) {
+        engine->locked.looks.before_start_ns = engine->locked.looks.last_ns;
+        engine->locked.looks.started_ns = look->now_ns;
+    }
+    engine->locked.looks.last_ns = look->now_ns;
 }
 
 LII_COLD li_status lii_stalls_check(li_engine *engine, li_error *err)
 {
     stall_look look = { .engine = engine, .has_overrun_pool = -1, .first = LI_ERROR_INIT, .news = LI_ERROR_INIT };
-    uint64_t n_ends;
 
     if (!is_judged(engine))
         return LI_OK;
     pthread_mutex_lock(&engine->lock);
-    look.now_ns = lii_now_ns(engine);
-    n_ends = atomic_load(&engine->external_ends);
-    look.has_job_ended = n_ends != engine->locked.lanes.n_ends_seen;
-    engine->locked.lanes.n_ends_seen = n_ends;
+    begin_look_locked(&look);
     for (size_t i = 0; i < engine->locked.lanes.n; i++)
         if (engine->locked.lanes.by_number[i])
             judge_lane_locked(&look, engine->locked.lanes.by_number[i]);
-    if (engine->locked.outbox.is_attached)
+    if (engine->locked.outbox.read_ns != 0)
         judge_outbox_locked(&look);
     pthread_mutex_unlock(&engine->lock);
     if (look.news.status != LI_OK)

@@ -16,22 +16,6 @@ static li_engine *jobs;
 static atomic_int n_stall_lines, n_entered, is_released;
 static li_invocation *_Atomic pending;
 
-static void count_line(void *self, int32_t level, const char *text, size_t len)
-{
-    (void)self;
-    (void)level;
-    if (memmem(text, len, "have not started", strlen("have not started")))
-        n_stall_lines++;
-}
-
-static int32_t go_pending(li_invocation *invocation, void *environment, void *user)
-{
-    (void)environment;
-    (void)user;
-    pending = invocation;
-    return LI_PENDING;
-}
-
 static int32_t block(li_invocation *invocation, void *environment, void *user)
 {
     (void)invocation;
@@ -41,6 +25,24 @@ static int32_t block(li_invocation *invocation, void *environment, void *user)
     while (!is_released)
         poll(NULL, 0, 2);
     return LI_DONE;
+}
+
+static void count_line(void *self, int32_t level, const char *text, size_t len)
+{
+    (void)self;
+    (void)level;
+    if (memmem(text, len, "have not started", strlen("have not started")))
+        n_stall_lines++;
+    if (memmem(text, len, "blocks-logger ", strlen("blocks-logger ")))
+        block(NULL, NULL, NULL);
+}
+
+static int32_t go_pending(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    (void)user;
+    pending = invocation;
+    return LI_PENDING;
 }
 
 static void open_jobs(void)
@@ -207,6 +209,46 @@ START_TEST(test_rel_110_jobs_need_a_caller_unless_one_is_busy)
 }
 END_TEST
 
+START_TEST(test_rel_110_the_jobs_of_another_function_do_not_hide_a_missing_caller)
+{
+    li_invocation *taken;
+
+    MUST(li_jobs_register_poll(jobs, "export", 0, &rig.err));
+    MUST(li_jobs_register_poll(jobs, "report", 0, &rig.err));
+    send_jobs("report", 1);
+    for (int i = 0; i < 4; i++) {
+        send_jobs("export", 1);
+        MUST(li_next(jobs, "export", LI_Z, 0, &taken));
+        first_alarm_within(3, STEPS);
+        MUST(li_respond(taken, NULL, 0));
+        first_alarm_within(17, STEPS);
+    }
+    ck_assert_int_eq(li_engine_check_backends(jobs, &rig.err), LI_E_IO);
+    ck_assert_str_eq(rig.err.subject, "report");
+}
+END_TEST
+
+static int32_t fail_job(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    (void)user;
+    li_invocation_no_retry(invocation);
+    return LI_FAILED;
+}
+
+START_TEST(test_rel_110_workers_that_are_blocked_outside_a_handler_explain_no_wait)
+{
+    MUST(li_function_add(jobs, "blocks-logger", fail_job, NULL, &rig.err));
+    MUST(li_engine_start(jobs, 1, &rig.err));
+    send_jobs("blocks-logger", 1);
+    WAIT_UNTIL(n_entered == 1);
+    MUST(li_function_pause(jobs, "blocks-logger", LI_Z, &rig.err));
+    send_jobs("mail", 1);
+    ck_assert_int_gt(first_alarm_within(65, NO_STEPS), 10);
+    check_contains(rig.err.text, "blocked outside a handler");
+}
+END_TEST
+
 /* ---- waits that are explained */
 
 START_TEST(test_rel_110_a_pause_a_limit_or_a_delay_explains_a_wait)
@@ -324,6 +366,17 @@ START_TEST(test_rel_110_only_a_due_row_of_the_outbox_fails_the_check)
 }
 END_TEST
 
+START_TEST(test_rel_110_an_outbox_that_nobody_writes_needs_no_steps)
+{
+    ck_assert_int_eq(sqlite3_open(file_of(1, ""), &application), SQLITE_OK);
+    run_sql("PRAGMA journal_mode = WAL");
+    MUST(li_sqlite_outbox_attach(jobs, file_of(1, ""), LI_Z, &rig.err));
+    expect_health(STEPS);
+    expect_health(NO_STEPS);
+    sqlite3_close(application);
+}
+END_TEST
+
 /* ---- the metric, and the files */
 
 START_TEST(test_a_metric_has_the_age_of_the_oldest_due_job)
@@ -385,6 +438,9 @@ Suite *suite_sqlite_stalls(void)
     tcase_add_test(c, test_eight_stuck_handlers_hold_up_only_their_own_function);
     tcase_add_test(c, test_rel_110_threads_that_have_run_out_fail_the_check);
     tcase_add_loop_test(c, test_rel_110_only_a_due_row_of_the_outbox_fails_the_check, 0, 3);
+    tcase_add_test(c, test_rel_110_an_outbox_that_nobody_writes_needs_no_steps);
+    tcase_add_test(c, test_rel_110_the_jobs_of_another_function_do_not_hide_a_missing_caller);
+    tcase_add_test(c, test_rel_110_workers_that_are_blocked_outside_a_handler_explain_no_wait);
     tcase_add_test(c, test_a_metric_has_the_age_of_the_oldest_due_job);
     tcase_add_loop_test(c, test_rel_25_a_deleted_or_replaced_file_fails_the_storage_check_and_its_jobs_still_run, 0, 4);
     suite_add_tcase(suite, c);
