@@ -120,6 +120,13 @@ li_status lii_shutdown_check(li_engine *engine, const char *call, li_error *err)
     return LI_OK;
 }
 
+static int is_queue_deleted(li_engine *engine)
+{
+    li_error why = LI_ERROR_INIT;
+
+    return lii_queue_check(engine, &why) != LI_OK && why.detail == LI_DETAIL_SQLITE_DELETED;
+}
+
 li_status lii_shutdown(li_engine *engine, uint64_t deadline_ms, int (*is_cut_short)(void *user), void *user,
                        li_error *err)
 {
@@ -128,8 +135,12 @@ li_status lii_shutdown(li_engine *engine, uint64_t deadline_ms, int (*is_cut_sho
     shutdown_state s = { engine, lii_os_after_ms(all_ms - stop_ms), lii_os_after_ms(all_ms), is_cut_short, user };
 
     atomic_store(&engine->is_shut_down, 1);
+    if (!engine->sharing.ops) /* a shared queue has no file, and its check may wait */
+        atomic_store(&engine->is_queue_deleted, is_queue_deleted(engine));
     if (drain_and_stop(&s) != LI_OK)
         return report_timeout(engine, err);
+    if (atomic_load(&engine->is_queue_deleted)) /* li_engine_free reports only a queue in memory */
+        lii_unstored_report(engine);
     return LI_OK;
 }
 

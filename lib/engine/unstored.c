@@ -79,7 +79,7 @@ static uint64_t unstored_events(li_engine *engine)
     li_queue_stats stats;
     uint64_t n_unsettled;
 
-    if (lii_engine_is_durable(engine))
+    if (lii_engine_is_durable(engine) && !atomic_load(&engine->is_queue_deleted))
         return 0;
     stats = lii_events_in_queue(engine);
     pthread_mutex_lock(&engine->lock);
@@ -132,11 +132,11 @@ static int is_new_count(li_engine *engine, const lii_loss *loss)
 void lii_unstored_report_events(li_engine *engine, uint64_t n)
 {
     const lii_loss loss = { .kind = LII_LOSS_UNSTORED_EVENTS, .count = n };
+    const char *why = atomic_load(&engine->is_queue_deleted) ? "has a deleted file or log" : "is in memory";
 
     if (is_new_count(engine, &loss))
-        lii_loss_report(engine, &loss,
-                        "dropped %llu unfinished %s, because the engine has ended and its queue is in memory",
-                        (unsigned long long)n, n == 1 ? "event" : "events");
+        lii_loss_report(engine, &loss, "dropped %llu unfinished %s, because the engine has ended and its queue %s",
+                        (unsigned long long)n, n == 1 ? "event" : "events", why);
 }
 
 static void report_unstored_deliveries(li_engine *engine)

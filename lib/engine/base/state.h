@@ -143,6 +143,7 @@ struct li_engine {
     int32_t is_freeing;          /* engine.c */
     atomic_int is_closed;        /* li_engine_close was called */
     atomic_int is_shut_down;     /* li_engine_shutdown has begun, so its stop is final */
+    atomic_int is_queue_deleted; /* shutdown.c has found that, so the events are as unsafe as those in memory */
     atomic_int excuses_starts;   /* stop.c: the process was asked to end, so a kill is no crash of the running events */
     atomic_int has_default_logger; /* li_engine_serve has set the logger, so losses keep their rate limit */
     atomic_int is_interrupting;  /* close.c has begun to interrupt invocations */

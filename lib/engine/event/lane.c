@@ -143,10 +143,11 @@ static int has_durable_caller_locked(const li_engine *engine)
 static int may_start_locked(const lii_lane *lane, const lii_code *code)
 {
     const li_engine *engine = lane->engine;
+    int is_volatile = !(engine->queue_ops.caps & LI_QUEUE_DURABLE) || atomic_load_explicit(&engine->is_queue_deleted, memory_order_relaxed);
 
     if (lane->n_last_takes > 0 && lii_phase(engine) == LII_PHASE_STOPPING)
         return 1;
-    return lii_starts_work(engine, !(engine->queue_ops.caps & LI_QUEUE_DURABLE)) ||
+    return lii_starts_work(engine, is_volatile) ||
            (has_durable_caller_locked(engine) && code && (code->flags & LI_FUNCTION_DURABLE));
 }
 

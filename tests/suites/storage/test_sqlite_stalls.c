@@ -419,6 +419,21 @@ START_TEST(test_rel_25_a_deleted_or_replaced_file_fails_the_storage_check_and_it
 }
 END_TEST
 
+START_TEST(test_rel_65_a_shutdown_runs_the_due_jobs_of_a_deleted_file_and_counts_the_others)
+{
+    li_invoke_options later = LI_INVOKE_OPTIONS_INIT;
+    uint64_t n_left;
+
+    later.delay_ms = HOUR_MS;
+    MUST(li_invoke_event(jobs, "mail", LI_Z, "{}", LI_Z, &later, NULL, &rig.err));
+    send_jobs("mail", 2);
+    ck_assert_int_eq(unlink(file_of(0, "")), 0);
+    MUST(li_engine_shutdown(jobs, 60000, &n_left, &rig.err));
+    ck_assert_int_eq(rig.n_runs, 2);
+    ck_assert_uint_eq(n_left, 1);
+}
+END_TEST
+
 Suite *suite_sqlite_stalls(void);
 Suite *suite_sqlite_stalls(void)
 {
@@ -443,6 +458,7 @@ Suite *suite_sqlite_stalls(void)
     tcase_add_test(c, test_rel_110_workers_that_are_blocked_outside_a_handler_explain_no_wait);
     tcase_add_test(c, test_a_metric_has_the_age_of_the_oldest_due_job);
     tcase_add_loop_test(c, test_rel_25_a_deleted_or_replaced_file_fails_the_storage_check_and_its_jobs_still_run, 0, 4);
+    tcase_add_test(c, test_rel_65_a_shutdown_runs_the_due_jobs_of_a_deleted_file_and_counts_the_others);
     suite_add_tcase(suite, c);
     return suite;
 }
