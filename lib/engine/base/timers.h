@@ -25,6 +25,11 @@ void lii_spare_work_locked(li_engine *engine); /* runs an urgent timer that no w
 void lii_timers_run_locked(li_engine *engine);
 void lii_deadlines_run_locked(li_engine *engine);
 
+static inline int lii_timers_is_stepping_locked(const li_engine *engine)
+{
+    return engine->locked.timers.stepping > 0;
+}
+
 /* Walks over the timers that are set, in no order. Returns NULL after the last. */
 static inline lii_timer *lii_timers_next_locked(li_engine *engine, size_t *at)
 {

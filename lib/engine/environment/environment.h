@@ -155,6 +155,7 @@ void lii_jobs_refuse_locked(li_engine *engine);         /* while all hang: throt
 /* Make all threads exit, and join them. Returns 0 if some still run at the deadline, a reading of lii_os_now_ns or LI_NEVER. */
 int lii_workers_end_locked(li_engine *engine, uint64_t deadline_ns);
 void lii_worker_replace_locked(li_engine *engine);      /* one is away */
+int lii_workers_have_run_out_locked(const li_engine *engine); /* some are stuck, and have not been replaced */
 void lii_worker_away_locked(lii_thread *worker, uint32_t why, int is_away);
 /* Before this thread waits for an answer of an engine: if it is a worker, of whichever engine, another has its place until it comes
  * back. 0: it is the last worker of that engine, and nobody would come for the work. */

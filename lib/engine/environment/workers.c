@@ -240,6 +240,11 @@ void lii_worker_replace_locked(li_engine *engine)
         spawn_worker_locked(engine);
 }
 
+int lii_workers_have_run_out_locked(const li_engine *engine)
+{
+    return engine->locked.workers.n_alive - engine->locked.workers.n_stuck < engine->locked.workers.n_wanted;
+}
+
 void lii_worker_away_locked(lii_thread *worker, uint32_t why, int is_away)
 {
     uint32_t *n_away = &worker->engine->locked.workers.n_away;

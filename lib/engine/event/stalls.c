@@ -6,6 +6,7 @@
  * supply the words, so a cause that nobody has foreseen fails the check too. */
 #include "base/log.h"
 #include "base/owed.h"
+#include "engine/base/timers.h"
 #include "engine/environment/pool.h"
 #include "engine/event/event.h"
 
@@ -85,9 +86,9 @@ static const char *step_cause_locked(const stall_look *look)
 
     if (atomic_load(&engine->external) > 0) /* the callers of li_next step the engine, and are busy */
         return EXPLAINED;
-    if (engine->locked.timers.stepping == 0 && look->now_ns < active_ns + LI_SECOND_NS)
+    if (!lii_timers_is_stepping_locked(engine) && look->now_ns < active_ns + LI_SECOND_NS)
         return EXPLAINED;
-    if (engine->locked.timers.stepping == 0)
+    if (!lii_timers_is_stepping_locked(engine))
         return "the program no longer steps the engine, which has no workers";
     if (engine->locked.looks.started_ns > active_ns)
         active_ns = engine->locked.looks.started_ns;
@@ -103,9 +104,9 @@ static const char *thread_cause_locked(const stall_look *look)
 
     if (!atomic_load(&engine->is_threaded))
         return step_cause_locked(look);
-    if (engine->locked.workers.n_alive - engine->locked.workers.n_stuck < engine->locked.workers.n_wanted)
+    if (lii_workers_have_run_out_locked(engine))
         return "handlers that have timed out hold the workers, and no more threads can be started (limits.max_threads)";
-    if (engine->locked.timers.n_idle > 0)
+    if (lii_timers_has_sleeper_locked(engine))
         return "the workers are idle";
     if (look->has_running_handler || look->now_ns < engine->locked.looks.started_ns + RECENT_NS)
         return EXPLAINED;
