@@ -211,7 +211,7 @@ typedef struct li_queue_ops {
                       li_lease *leases, size_t *n);                                               /* required */
 
     /* When the earliest waiting event of the lane is due; UINT64_MAX when none waits. If the queue cannot find out, return a time a second
-     * ahead, so that take is called. Like stats, it should not block, because the metrics and the health check call it under the engine's lock. */
+     * ahead, so that take is called. The metrics and the health check call it too. */
     uint64_t (*next_due)(void *self, uint32_t lane);                                              /* required */
 
     /* End leases for good: the events are gone. LI_E_NOT_FOUND: at least one lease was not held (any more); the others

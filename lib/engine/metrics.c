@@ -13,7 +13,6 @@ li_status li_metrics_init(li_metrics *metrics, size_t size)
 /* All members behind size are numbers of one type. Those that only the account has are 0 for a function. */
 static void add(li_metrics *m, const li_metrics *more)
 {
-    uint64_t oldest_ms = m->oldest_due_age_ms > more->oldest_due_age_ms ? m->oldest_due_age_ms : more->oldest_due_age_ms;
     size_t at;
 
     for (at = offsetof(li_metrics, invocations); at < sizeof *m; at += sizeof(uint64_t)) {
@@ -24,15 +23,56 @@ static void add(li_metrics *m, const li_metrics *more)
         sum += n;
         memcpy((char *)m + at, &sum, sizeof sum);
     }
-    m->oldest_due_age_ms = oldest_ms;
 }
 
-static uint64_t oldest_due_age_ms(const lii_lane *lane)
+/* A shared queue's counts lag. On a virtual clock, its next_due would commit, which reading the metrics must not do. */
+static int may_have_due_event(const lii_lane *lane)
 {
-    uint64_t now_ms = lii_engine_steady_ms(lane->engine);
-    uint64_t due_ms = lii_lane_oldest_due(lane);
+    const li_engine *engine = lane->engine;
 
-    return due_ms < now_ms ? now_ms - due_ms : 0;
+    if (engine->queue_ops.caps & LI_QUEUE_SHARED)
+        return !engine->is_virtual;
+    return lii_lane_counts(lane).pending > 0;
+}
+
+/* Call it without the lock. A function's list of lanes only grows at its head. */
+static uint64_t oldest_due_age_ms(li_function *function)
+{
+    li_engine *engine = function->engine;
+    uint64_t now_ms = lii_engine_steady_ms(engine);
+    uint64_t oldest_ms = now_ms;
+    const lii_lane *lane;
+
+    pthread_mutex_lock(&engine->lock);
+    lane = function->locked.lanes;
+    pthread_mutex_unlock(&engine->lock);
+    for (; lane; lane = lane->next) {
+        uint64_t due_ms = may_have_due_event(lane) ? lii_lane_oldest_due(lane) : UINT64_MAX;
+
+        if (due_ms < oldest_ms)
+            oldest_ms = due_ms;
+    }
+    return now_ms - oldest_ms;
+}
+
+/* Opens the lock for each function that has a lane. */
+static uint64_t oldest_due_age_of_all_locked(li_engine *engine)
+{
+    uint64_t oldest_ms = 0;
+
+    for (size_t i = 0; i < engine->locked.lanes.n; i++) {
+        const lii_lane *lane = engine->locked.lanes.by_number[i];
+        uint64_t age_ms;
+
+        if (!lane || lane != lane->function->locked.lanes)
+            continue;
+        pthread_mutex_unlock(&engine->lock);
+        age_ms = oldest_due_age_ms(lane->function);
+        pthread_mutex_lock(&engine->lock);
+        if (age_ms > oldest_ms)
+            oldest_ms = age_ms;
+    }
+    return oldest_ms;
 }
 
 static void of_version_locked(const lii_version *version, li_metrics *out)
@@ -69,10 +109,7 @@ static void of_function_locked(li_function *function, li_metrics *out)
     for (lane = function->locked.lanes; lane; lane = lane->next) {
         const lii_code *code = lii_code_locked(function, lane->qualifier);
         li_queue_stats stats = lii_lane_counts(lane);
-        uint64_t age_ms = stats.pending > 0 || lane->engine->sharing.ops ? oldest_due_age_ms(lane) : 0; /* shared counts lag */
 
-        if (age_ms > out->oldest_due_age_ms)
-            out->oldest_due_age_ms = age_ms;
         out->pending += stats.pending;
         out->leased += stats.leased;
         if (lii_lane_is_parked_locked(lane, code) || (code && code->binding == LII_BIND_C && !code->handler.handler))
@@ -84,7 +121,7 @@ li_status li_metrics_get(li_engine *engine, const char *name, size_t name_len, l
 {
     li_metrics m = LI_METRICS_INIT, one;
     li_status status = LI_OK;
-    li_function *function;
+    li_function *function = NULL;
     size_t i = 0;
 
     if (lii_is_forked(engine))
@@ -108,8 +145,11 @@ li_status li_metrics_get(li_engine *engine, const char *name, size_t name_len, l
                 m.unreserved_concurrent_executions += one.concurrent_executions - one.provisioned_concurrent_executions;
         }
         m.claimed_account_concurrency = (uint64_t)lii_pool_promised_locked(engine) + m.unreserved_concurrent_executions;
+        m.oldest_due_age_ms = oldest_due_age_of_all_locked(engine);
     }
     pthread_mutex_unlock(&engine->lock);
+    if (function)
+        m.oldest_due_age_ms = oldest_due_age_ms(function);
     m.size = sizeof m;
     return status == LI_OK ? lii_options_write(metrics, &m, sizeof m) : status;
 }
@@ -255,6 +295,7 @@ LII_COLD li_status li_metrics_continue(li_engine *engine, li_engine *before)
 typedef struct row {
     li_metrics metrics;
     const char *name;
+    li_function *function;
 } row;
 
 static int by_name(const void *a, const void *b)
@@ -324,12 +365,15 @@ static li_status write_text(li_engine *engine, int with_idle, void (*write)(void
     rows = lii_calloc(&engine->allocator, cap + 1, sizeof *rows);
     for (i = 0; rows && n < cap && (function = lii_function_next_locked(engine, &i)) != NULL;) {
         rows[n].name = function->name;
+        rows[n].function = function;
         of_function_locked(function, &rows[n].metrics);
         n += with_idle || !is_idle(&rows[n].metrics);
     }
     pthread_mutex_unlock(&engine->lock);
     if (!rows)
         return LI_E_NOMEM;
+    for (i = 0; i < n; i++)
+        rows[i].metrics.oldest_due_age_ms = oldest_due_age_ms(rows[i].function);
     qsort(rows, n, sizeof *rows, by_name);
     for (c = 0; c < sizeof columns / sizeof columns[0]; c++) {
         add_head(&text, "", c);

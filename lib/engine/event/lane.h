@@ -48,7 +48,7 @@ struct lii_lane {                    /* engine.lock */
     int32_t is_stopped;              /* a shutdown, a suspect or unsettled leases have kept it from looking at the queue */
     int32_t is_recovered;        /* its events were there at open, and wait until their target is created or deleted */
     int32_t is_parked;               /* its last look found no handler, so it waits without a timer */
-    int32_t has_warned_parked;       /* the log has said that its events wait for a handler */
+    atomic_int has_warned_parked;    /* the log has said that its events wait for a handler */
     int32_t has_warned_rerouted;     /* the log has said that the alias's primary version gets all its events */
     char qualifier[136];             /* as requested; "" for none */
     char name[216];                  /* NAME or NAME:QUALIFIER */
@@ -63,7 +63,8 @@ static inline li_queue_stats lii_lane_counts(const lii_lane *lane)
     return stats;
 }
 
-/* When the lane's oldest waiting event is due; UINT64_MAX: none waits. PostgreSQL's next_due may have to ask the database. */
+/* When the lane's oldest waiting event is due; UINT64_MAX: none waits. PostgreSQL's next_due may have to ask the database.
+ * Call it without engine.lock, because a queue may commit in next_due, and call back. */
 static inline uint64_t lii_lane_oldest_due(const lii_lane *lane)
 {
     const lii_sharing *sharing = &lane->engine->sharing;

@@ -196,6 +196,19 @@ static void note_stall(stall_look *look, lii_stall *stall, const char *what, con
     stall->is_logged = 1;
 }
 
+/* Opens the lock for a moment. A suspect that waits has a lease, so the queue does not count it as due. */
+static uint64_t ask_oldest_due_locked(const lii_lane *lane)
+{
+    uint64_t due_ms;
+
+    if (lane->n_suspects > 0)
+        return 0;
+    pthread_mutex_unlock(&lane->engine->lock);
+    due_ms = lii_lane_oldest_due(lane);
+    pthread_mutex_lock(&lane->engine->lock);
+    return due_ms;
+}
+
 /* The queue is asked last, so an idle lane costs one call in 45 seconds. */
 static void judge_lane_locked(stall_look *look, lii_lane *lane)
 {
@@ -208,7 +221,7 @@ static void judge_lane_locked(stall_look *look, lii_lane *lane)
         restart_wait(&lane->stall, look->now_ns);
     if (!has_waited_too_long(look, &lane->stall))
         return;
-    due_ms = lane->n_suspects > 0 ? 0 : lii_lane_oldest_due(lane);
+    due_ms = ask_oldest_due_locked(lane);
     waited_ms = due_ms < now_ms ? now_ms - due_ms : 0;
     if (waited_ms < STALL_NS / LI_MS_NS)
         restart_wait(&lane->stall, look->now_ns - waited_ms * LI_MS_NS);
