@@ -106,7 +106,7 @@ static int is_running(const lii_env *env)
     const li_invocation *inv = env->invocation;
     uint32_t state = inv ? atomic_load(&inv->state) : LII_INV_IDLE;
 
-    if (inv && inv->in_handler)
+    if (inv && atomic_load(&inv->in_handler))
         return 1;
     return state != LII_INV_IDLE && state != LII_INV_SETTLED && state != LII_INV_ABANDONED && inv->on_settled;
 }

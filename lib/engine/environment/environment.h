@@ -274,11 +274,11 @@ static inline int32_t lii_invocation_enter(li_invocation *inv)
     lii_frame frame;
     int32_t verdict;
 
-    inv->in_handler = 1;
+    atomic_store_explicit(&inv->in_handler, 1, memory_order_release);
     lii_frame_push_handler(&frame, inv);
     verdict = code->handler.handler(inv, inv->env->environment, code->handler.user);
     lii_frame_pop(&frame);
-    inv->in_handler = 0;
+    atomic_store_explicit(&inv->in_handler, 0, memory_order_release);
     return verdict;
 }
 
@@ -288,14 +288,14 @@ static inline int32_t lii_invocation_enter_first(li_invocation *inv, const li_en
     const lii_code *code = inv->code;
     int32_t verdict;
 
-    inv->in_handler = 1;
+    atomic_store_explicit(&inv->in_handler, 1, memory_order_release);
     inv->outer = NULL;
     lii_entered.ring[0].serial = engine->serial;
     lii_entered.ring[0].invocation = inv;
     lii_entered.n = 1;
     verdict = code->handler.handler(inv, inv->env->environment, code->handler.user);
     lii_entered.n = 0;
-    inv->in_handler = 0;
+    atomic_store_explicit(&inv->in_handler, 0, memory_order_release);
     return verdict;
 }
 

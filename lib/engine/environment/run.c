@@ -166,7 +166,7 @@ static int32_t call_handler(li_invocation *inv)
     lii_frame frame;
     int32_t verdict = LI_FAILED;
 
-    inv->in_handler = 1;
+    atomic_store_explicit(&inv->in_handler, 1, memory_order_release);
     lii_frame_push_handler(&frame, inv);
     if (!harness || harness->enter(harness, inv, 0)) {
         verdict = code->binding == LII_BIND_C ? code->handler.handler(inv, env->environment, code->handler.user)
@@ -175,7 +175,7 @@ static int32_t call_handler(li_invocation *inv)
             harness->leave(harness);
     }
     lii_frame_pop(&frame);
-    inv->in_handler = 0;
+    atomic_store_explicit(&inv->in_handler, 0, memory_order_release);
     return verdict;
 }
 
@@ -659,14 +659,14 @@ LII_COLD int lii_fault_runs(li_invocation *inv, int32_t *verdict)
     *verdict = LI_FAILED;
     switch (fault.what) {
     case LII_DO_FAIL:
-        inv->in_handler = 1;
+        atomic_store_explicit(&inv->in_handler, 1, memory_order_release);
         li_invocation_fail(inv, fault.error_type, fault.error_message);
-        inv->in_handler = 0;
+        atomic_store_explicit(&inv->in_handler, 0, memory_order_release);
         return 1;
     case LII_DO_CRASH:
-        inv->in_handler = 1;
+        atomic_store_explicit(&inv->in_handler, 1, memory_order_release);
         li_invocation_exit(inv, fault.exit_status);
-        inv->in_handler = 0;
+        atomic_store_explicit(&inv->in_handler, 0, memory_order_release);
         return 1;
     case LII_DO_TIMEOUT:         /* past its time-out on whichever clock: it ends there, and nobody waits on a thread */
         *verdict = LI_DONE;

@@ -123,7 +123,7 @@ struct li_invocation {
     atomic_int has_answer;       /* LII_RESPONSE_* */
     int32_t exit_status;
     atomic_int guard;            /* response and log, against a time-out while the handler runs */
-    int32_t in_handler;
+    atomic_int in_handler;       /* a stop that times out reads it, and then the id, on another thread */
     void (*on_settled)(li_invocation *invocation); /* on a stepping, worker or caller's thread, without lock */
     uint64_t simulated_ns;
     uint64_t init_ns;            /* 0: the environment was warm */
