@@ -488,6 +488,7 @@ START_TEST(test_the_signal_pipe_does_not_replace_closed_standard_streams)
 }
 END_TEST
 
+#ifndef __SANITIZE_THREAD__
 static void interrupt_a_child(void)
 {
     pid_t child = fork();
@@ -510,6 +511,7 @@ START_TEST(test_the_signal_of_a_forked_child_ends_only_that_child)
     ck_assert_int_eq(serve_beside(interrupt_a_child, NEVER_MS), LI_OK);
 }
 END_TEST
+#endif
 
 static void break_and_mend_the_queue(void)
 {
@@ -598,7 +600,11 @@ Suite *suite_shutdown(void)
     tcase_add_test(c, test_a_signal_that_is_repeated_at_once_counts_as_one);
     tcase_add_test(c, test_a_repeated_signal_is_caught_even_if_the_shutdown_is_faster);
     tcase_add_test(c, test_the_signal_pipe_does_not_replace_closed_standard_streams);
+#ifdef __SANITIZE_THREAD__
+    printf("skipped: shutdown: ThreadSanitizer may never call a signal handler in the child of a process with threads\n");
+#else
     tcase_add_test(c, test_the_signal_of_a_forked_child_ends_only_that_child);
+#endif
     tcase_add_test(c, test_serve_logs_each_change_of_health_once);
     tcase_add_test(c, test_serve_gives_only_an_engine_without_a_logger_the_standard_error);
     tcase_add_test(c, test_rel_41_serve_limits_the_lines_about_losses_and_reports_what_is_left);
