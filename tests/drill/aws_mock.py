@@ -22,6 +22,7 @@ def arn(service: str, resource: str) -> str:
 
 class DrillServices(Services):
     lost_shard = ""
+    max_receives = 10      # the mock only reports it
 
     @functools.cached_property
     def receives(self) -> collections.Counter[str]:
@@ -29,6 +30,11 @@ class DrillServices(Services):
 
     def sqs_GetQueueUrl(self, _region: str, request: dict) -> dict:
         return {"QueueUrl": f"http://{HOST}/{ACCOUNT}/{request['QueueName']}"}
+
+    def sqs_GetQueueAttributes(self, region: str, request: dict) -> dict:
+        response = super().sqs_GetQueueAttributes(region, request)
+        response["Attributes"]["RedrivePolicy"] = f'{{"maxReceiveCount":{self.max_receives}}}'
+        return response
 
     def sqs_SendMessage(self, region: str, request: dict) -> dict:
         super().sqs_SendMessage(region, request)

@@ -145,7 +145,7 @@ SERVICES = {
     "guide-outbox":         WithOutbox("outbox", "ship"),
     "guide-kafka":          OnKafka("shipping", 64, "consumer kafka"),
     "guide-rabbitmq":       OnRabbitMq("shipping", 64, "consumer rabbitmq"),
-    "guide-sqs":            OnSqs("shipping", 64),
+    "guide-sqs":            OnSqs("shipping", 64, "consumer sqs"),
     "guide-kafka-c":        OnKafka("shipping-c", 64, "consumer kafka"),
     "guide-sink":           OnKafka("sink", 4, "consumer kafka batches", batch=500),
     "guide-mapping":        OnKafka("orders", 4, "kafka", "ship", batch=100),
