@@ -140,22 +140,28 @@ static void take_failure(lii_consumer *c, lii_task *task, tally *t)
         report(c, LII_INCIDENT_RETRY, task, "has failed, and will be retried", task->error);
 }
 
-/* Its source keeps the evidence, so that it does not run at the next start either. */
+/* The fault may be the release's. So without a destination, the evidence is deleted, and the next start runs the record
+ * as a suspect. */
 void lii_task_condemn(lii_consumer *c, lii_task *task, uint64_t now_ms)
 {
     static const char error[] = "the process has died twice while this record ran alone";
     lii_poller *p = c->poller;
     char text[LII_RECORD_NAME_SIZE];
     li_slice name = lii_task_name(c, task, text);
-    const char *advice = ", and waits until the consumer has dead_letters, or the group's offset is reset";
+    const char *advice = "";
 
+    if (!p->options.has_dead_letters) {
+        advice = " until the next start, because the consumer has no dead_letters";
+        task->past.crashes = 0;
+        lii_task_remember(c, task, LII_MARK_NONE);
+    }
     task->error = lii_copy_text(p->allocator, error, sizeof error - 1);
     task->failed_ms = now_ms;
     lii_plan_task_failed(&p->plan, &task->plan, LII_FAILURE_FINAL, UINT64_MAX, now_ms);
     lii_incident_count(p->mapping, LII_INCIDENT_WARNING, 1);
     lii_log(lii_mapping_logger(p->mapping), LI_LOG_WARN, "%s: mapping %s: record %.*s of %s will not run again%s: %s",
             p->mapping->name, p->mapping->info.uuid, LII_TEXT(name), lii_partition_of(task->plan.partition)->id,
-            p->options.has_dead_letters ? "" : advice, error);
+            advice, error);
 }
 
 static void take_snooze(lii_consumer *c, lii_task *task, tally *t)

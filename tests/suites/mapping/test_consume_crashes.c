@@ -265,18 +265,36 @@ START_TEST(test_the_fifth_start_condemns_only_the_culprit)
 }
 END_TEST
 
-START_TEST(test_without_a_destination_it_stays_condemned)
+static void start_and_see_the_verdict(void)
 {
+    start_process(handle_or_crash, NULL);
+    run_for(5000);
+    ck_assert(!is_dead);
+    ck_assert_int_eq(count_left(), 1);
+    check_contains(log_text, "record 21 of model will not run again until the next start");
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &why), LI_E_IO);
+    kill_process();
+}
+
+START_TEST(test_without_a_destination_a_verdict_ends_with_its_process)
+{
+    batch_size = _i == 1 ? 50 : 0;
     crash_four_times();
+    start_and_see_the_verdict();
     for (int i = 0; i < 2; i++) {
         start_process(handle_or_crash, NULL);
         run_for(5000);
-        ck_assert(!is_dead);
-        ck_assert_int_eq(count_left(), 1);
-        check_contains(log_text, "record 21 of model will not run again");
-        ck_assert_int_eq(li_engine_check_backends(w.engine, &why), LI_E_IO);
+        ck_assert(is_dead);
+        check_contains(last_log, "record 21 of model runs alone");
         kill_process();
     }
+    start_and_see_the_verdict();
+    culprit = NOBODY;
+    start_process(handle_or_crash, NULL);
+    run_for(5000);
+    ck_assert_int_eq(count_left(), 0);
+    MUST(li_engine_check_backends(w.engine, &why));
+    end();
 }
 END_TEST
 
@@ -496,7 +514,7 @@ Suite *suite_consume_crashes(void)
 
     tcase_add_checked_fixture(tcase, forget_all, NULL);
     tcase_add_loop_test(tcase, test_the_fifth_start_condemns_only_the_culprit, 0, 9);
-    tcase_add_test(tcase, test_without_a_destination_it_stays_condemned);
+    tcase_add_loop_test(tcase, test_without_a_destination_a_verdict_ends_with_its_process, 0, 2);
     tcase_add_loop_test(tcase, test_other_kills_slow_long_handlers_only_briefly, 0, 2);
     tcase_add_test(tcase, test_other_consumers_wait_for_a_suspect);
     tcase_add_test(tcase, test_suspects_run_in_poll_mode);
