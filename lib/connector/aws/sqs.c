@@ -90,6 +90,7 @@ static void take_setup_locked(lii_sqs_source *s)
             s->visibility_ms = VISIBILITY_MS;
         s->is_known = 1;
         lii_sqs_depth_read_locked(s, answer);
+        lii_sqs_check_redrive_locked(s);
         if (s->host && !s->consumer) /* a consumer extends it */
             s->host->hides(s->host->host, s->visibility_ms);
         return;

@@ -186,6 +186,7 @@ void lii_sqs_adapt_receives_locked(lii_sqs_source *source, const lii_sqs_receive
 /* ---- sqs_depth.c */
 void lii_sqs_depth_add_names(const lii_sqs_source *source, lii_buf *body); /* ends the array AttributeNames */
 uint64_t lii_sqs_max_receives(void *self);
+void lii_sqs_check_redrive_locked(const lii_sqs_source *s);
 void lii_sqs_depth_begin(lii_sqs_source *source, const char *region);
 void lii_sqs_depth_read_locked(lii_sqs_source *source, const lii_buf *response); /* of GetQueueAttributes */
 void lii_sqs_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog);

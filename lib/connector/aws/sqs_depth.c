@@ -3,12 +3,14 @@
  * A consumer learns the queue's redrive policy from the same requests. */
 #include "connector/aws/sqs.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "connector/access/incident.h"
 #include "json/scan.h"
 #include "json/write.h"
 
-enum { INTERVAL_MS = 15000, STALE_MS = 120000 };
+enum { INTERVAL_MS = 15000, STALE_MS = 120000, RECEIVES_LEAST = 10 };
 
 static int64_t count_of(lii_json_value attributes, const char *name)
 {
@@ -115,6 +117,20 @@ void lii_sqs_backlog(void *self, const li_source_lane *lane, li_source_backlog *
     pthread_mutex_lock(&s->lock);
     backlog->n_records = depth_locked(s);
     pthread_mutex_unlock(&s->lock);
+}
+
+/* Warns of a count that stops and crashes can use up. Only a consumer has read the policy. */
+void lii_sqs_check_redrive_locked(const lii_sqs_source *s)
+{
+    char text[300];
+
+    if (!s->host || s->max_receives == 0 || s->max_receives >= RECEIVES_LEAST)
+        return;
+    snprintf(text, sizeof text,
+             "the queue's maxReceiveCount is %u, so a stop or a crash can move messages that have not run to its "
+             "dead-letter queue; set it to %d or more, because the consumer's retries do not count",
+             (unsigned)s->max_receives, RECEIVES_LEAST);
+    lii_host_report(s->host, LI_SOURCE_WARNING, s->name, 1, text);
 }
 
 /* An operator may add or change the policy, so a later call gets a newer one. */

@@ -255,6 +255,20 @@ START_TEST(test_a_spent_message_is_returned_until_its_policy_moves_it)
 }
 END_TEST
 
+START_TEST(test_a_receive_count_below_ten_gets_a_warning)
+{
+    static const char *const policies[] = { POLICY("1"), POLICY("\\\"9\\\""), POLICY("10"), "{\"Attributes\":{}}" };
+
+    fake_always(&fake, "GetQueueAttributes", policies[_i]);
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" RECEIVED("b", "1") "]}");
+    consume_and_count();
+    wait_for("DeleteMessageBatch", "b1", 1);
+    pthread_mutex_lock(&warnings_lock);
+    ck_assert_int_eq(strstr(warnings, "set it to 10 or more") != NULL, _i < 2);
+    pthread_mutex_unlock(&warnings_lock);
+}
+END_TEST
+
 START_TEST(test_a_spent_message_waits_in_a_queue_without_redrive)
 {
     fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" MESSAGE "]}");
@@ -493,6 +507,7 @@ Suite *suite_aws_consumer(void)
     tcase_add_test(t, test_connections_from_before_a_timeout_are_not_used_again);
     tcase_add_loop_test(t, test_a_long_visibility_timeout_is_shortened_only_with_the_permission, 0, 2);
     tcase_add_loop_test(t, test_a_spent_message_is_returned_until_its_policy_moves_it, 0, 2);
+    tcase_add_loop_test(t, test_a_receive_count_below_ten_gets_a_warning, 0, 4);
     tcase_add_test(t, test_a_spent_message_waits_in_a_queue_without_redrive);
     tcase_add_test(t, test_a_pause_returns_messages_after_its_long_poll);
     tcase_add_test(t, test_a_suspect_waits_for_the_deletion_of_the_one_before);
