@@ -274,6 +274,7 @@ def a_queue_is_declared_whenever_it_is_missing(rabbit, kind):
         consumer.wait_for_log("NO_ROUTE")
         assert rabbit.take(queue + "-dead")[1] == b"poison"
         channel.queue_declare(queue + "-dead", durable=True)
+    assert consumer.read_log().count("without x-dead-letter-exchange") == (kind == "quorum")
 
 
 def a_private_queue_outlasts_a_pause_and_returns_after_a_reconnection(rabbit):

@@ -101,11 +101,46 @@ static int declare_dead_letters(lii_rabbit *r)
     return !is_missing || request_and_wait(r, AMQP_QUEUE_DECLARE_METHOD, &queue);
 }
 
+static li_slice slice_of_bytes(amqp_bytes_t bytes)
+{
+    return lii_piece(bytes.bytes, bytes.len);
+}
+
+/* The ptr is NULL if the queue has no such argument of the type string. */
+static li_slice find_queue_argument(const lii_rabbit *r, const char *name)
+{
+    const amqp_table_t *arguments = &r->declaration.queue.arguments;
+
+    for (int i = 0; i < arguments->num_entries; i++) {
+        const amqp_table_entry_t *each = &arguments->entries[i];
+
+        if (each->value.kind == AMQP_FIELD_KIND_UTF8 && lii_slice_is(slice_of_bytes(each->key), name))
+            return slice_of_bytes(each->value.value.bytes);
+    }
+    return (li_slice){ NULL, 0 };
+}
+
+/* It must not add the arguments, because the broker refuses a declaration that differs from an existing queue. */
+static void check_dead_letter_exchange(const lii_rabbit *r)
+{
+    int is_quorum = lii_slice_is(find_queue_argument(r, "x-queue-type"), "quorum");
+
+    if (!is_quorum || find_queue_argument(r, "x-dead-letter-exchange").ptr)
+        return;
+    lii_broker_report(
+        &r->broker, LI_SOURCE_WARNING,
+        "the quorum queue is declared without x-dead-letter-exchange, so crashes and restarts can make the broker drop messages; add that argument for a new queue. An existing queue needs a policy instead, which the consumer cannot see");
+}
+
 int lii_rabbit_declare(lii_rabbit *r)
 {
     if (r->declaration.dead_letters[0] && !declare_dead_letters(r))
         return 0;
-    return declare_source(r, request_and_wait);
+    if (!declare_source(r, request_and_wait))
+        return 0;
+    if (r->n_subscriptions == 0)
+        check_dead_letter_exchange(r);
+    return 1;
 }
 
 void lii_rabbit_declare_again(lii_rabbit *r)
