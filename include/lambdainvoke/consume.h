@@ -4,9 +4,12 @@
  * A consumer is a function with an event source mapping, whose rules suit production instead of imitating Lambda. Each
  * invocation has one record or one batch. Records of one key or FIFO group run in order, and all others run in parallel.
  *
- * A failed record is retried after a second, and the wait doubles up to a minute. Only its own key waits for it. The
- * handler may call li_invocation_retry_after or li_invocation_no_retry. After its last attempt, a record goes to the
- * dead-letter destination. Without one, or while that fails, the record waits, and li_engine_check_backends fails.
+ * A failed record is retried after a second, and the wait doubles up to a minute. Only its own key waits for it. After
+ * li_invocation_no_retry or its last attempt, a record goes to the dead-letter destination. Without one, or while that
+ * fails, the record waits, and li_engine_check_backends fails.
+ *
+ * Set attempts to LI_UNLIMITED_ATTEMPTS, and call li_invocation_no_retry for bad data. With a limit, an outage of the
+ * handler's database can make dead letters of good records.
  *
  * The mapping is not stored, so call li_consume at each start. If the engine has no logger, the mapping's warnings go
  * to li_logger_stderr(). */
@@ -26,8 +29,10 @@ extern "C" {
  * make. The record is settled after LI_OK, and is offered again after any other status. */
 typedef li_status (*li_dead_letter_handler)(void *user, const li_batch_record *record, const char *error);
 
-/* With LI_CONSUME_CIRCUIT_BREAKER, the consumer assumes an outage when 20 different records have failed without a success
- * between them. It then makes at most ten calls a second and counts no attempts, until a record succeeds.
+#define LI_UNLIMITED_ATTEMPTS UINT32_MAX /* for li_consume_options.attempts. Since 0.9 */
+
+/* LI_CONSUME_CIRCUIT_BREAKER limits the load in an outage. When 20 different records have failed without a success between
+ * them, the consumer makes at most ten calls a second and counts no attempts, until a record succeeds.
  *
  * With LI_CONSUME_QUEUE_DEAD_LETTERS, a message that has no attempts left goes to its queue's own dead-letter exchange or
  * redrive policy. It replaces dead_letters. RabbitMQ drops the message if the queue has no such exchange.
@@ -65,7 +70,7 @@ typedef struct li_consume_options {
     li_source source;            /* a source of your own, without a part; taken, also after an error */
     uint64_t memory_bytes;       /* the budget for the records that the mapping holds (default: 64 MiB) */
     uint32_t parallel;           /* calls that run at once, up to 1024 (default: one for each worker) */
-    uint32_t attempts;           /* of a record (default: 10 with a dead-letter destination, or no limit) */
+    uint32_t attempts;           /* of a record (default: 10 with a destination, or LI_UNLIMITED_ATTEMPTS) */
     uint32_t timeout_ms;         /* of one attempt (default: 5 minutes) */
     uint32_t reserved;           /* 0 */
     uint64_t flags;              /* LI_CONSUME_*. This and the later members are since 0.8 */

@@ -252,9 +252,10 @@ class consume_options
         options_.flags |= LI_CONSUME_IN_ORDER;
         return *this;
     }
-    consume_options &attempts(uint32_t most) noexcept
+    /* With lambdainvoke::unlimited, a record is retried until it succeeds or its handler throws no_retry. */
+    consume_options &attempts(int64_t most) noexcept
     {
-        options_.attempts = most;
+        options_.attempts = static_cast<uint32_t>(std::min<int64_t>(most, LI_UNLIMITED_ATTEMPTS));
         return *this;
     }
     /* An existing topic or queue beside the source. */
@@ -280,7 +281,7 @@ class consume_options
         options_.flags |= LI_CONSUME_QUEUE_DEAD_LETTERS;
         return *this;
     }
-    /* While every record fails, slow down and count no attempts (LI_CONSUME_CIRCUIT_BREAKER). */
+    /* Limit the load while every record fails (LI_CONSUME_CIRCUIT_BREAKER). */
     consume_options &circuit_breaker() noexcept
     {
         options_.flags |= LI_CONSUME_CIRCUIT_BREAKER;

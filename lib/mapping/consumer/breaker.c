@@ -44,20 +44,27 @@ static void begin_trials(lii_consumer *c)
     lii_consumer_withdraw(c);
 }
 
+static const char *advise_on_attempts(const lii_consumer *c)
+{
+    uint32_t attempts = c->settings->options.attempts;
+
+    if (attempts == 0 || attempts == LI_UNLIMITED_ATTEMPTS)
+        return "Use no_retry for bad data";
+    return "An outage can use up the attempts of good records, so make them unlimited (LI_UNLIMITED_ATTEMPTS in C), and use no_retry for bad data";
+}
+
 static void trip(lii_consumer *c, const char *error)
 {
-    const char *what =
-        "; if that is an outage, the option circuit_breaker (LI_CONSUME_CIRCUIT_BREAKER in C) would save their attempts";
+    const char *what = "; the option circuit_breaker (LI_CONSUME_CIRCUIT_BREAKER in C) would limit the load";
 
     if (has_breaker(c)) {
-        what =
-            ", so the circuit breaker is open: until one succeeds, at most ten run each second, and no attempts are counted";
+        what = ", so the circuit breaker is open: until one succeeds, at most ten run each second";
         begin_trials(c);
     }
     if (has_breaker(c) && c->n_samples == 0) /* no record has succeeded in this process */
         refund_attempts(c);
     lii_incident_report(c->poller->mapping, LII_INCIDENT_BREAKER, 1,
-                        ": %d records have failed in a row%s. The last error: %s", FAILED_MOST, what, error);
+                        ": %d records have failed in a row%s. %s. The last error: %s", FAILED_MOST, what, advise_on_attempts(c), error);
 }
 
 static void slow_splitting(lii_consumer *c, const char *error)

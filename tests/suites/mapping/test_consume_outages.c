@@ -185,9 +185,60 @@ START_TEST(test_without_the_breaker_an_outage_gets_advice)
 {
     begin(TOPIC);
     send_records(30, ALWAYS);
+    options.attempts = _i ? 5 : LI_UNLIMITED_ATTEMPTS;
     consume();
     ck_assert_int_eq(add_up().n_runs, 30);
     check_contains(log_text, "the option circuit_breaker");
+    check_contains(log_text, _i ? "make them unlimited" : ". Use no_retry for bad data");
+    end();
+}
+END_TEST
+
+/* ---- unlimited attempts */
+
+static void consume_as_the_guide_does(void)
+{
+    options.flags = LI_CONSUME_CIRCUIT_BREAKER;
+    options.attempts = LI_UNLIMITED_ATTEMPTS;
+    options.on_dead_letter = take_dead_letter;
+    consume();
+}
+
+START_TEST(test_with_unlimited_attempts_no_outage_makes_a_dead_letter)
+{
+    static const struct {
+        int n_keys, n_per_minute, n_databases;
+    } outages[] = { { 1000, 120, 1 }, { 1000, 1, 1 }, { 10, 120, 1 }, { 1, 6, 1 }, { 1000, 120, 4 } };
+    const int which = _i / N_KINDS;
+
+    begin(_i % N_KINDS);
+    consume_as_the_guide_does();
+    for (int i = 0; i < 10 * outages[which].n_per_minute; i++) {
+        send_record(i % outages[which].n_keys)->n_failures = i % outages[which].n_databases == 0 ? ALWAYS : 0;
+        pass(60000 / (uint64_t)outages[which].n_per_minute);
+    }
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &why), LI_E_IO);
+    for (int i = 0; i < n_records; i++)
+        records[i].n_failures = 0;
+    pass(61000);
+    check_once();
+    ck_assert_int_eq(add_up().n_dead, 0);
+    MUST(li_engine_check_backends(w.engine, &why));
+    end();
+}
+END_TEST
+
+START_TEST(test_with_unlimited_attempts_any_number_of_bad_records_pass)
+{
+    begin(_i);
+    for (int i = 0; i < 1000; i++)
+        *send_record(i) = (sent){ .key = i, .n_failures = ALWAYS, .is_final = 1 };
+    for (int i = 0; i < 1000; i++)
+        send_record(i);
+    consume_as_the_guide_does();
+    pass(1000);
+    check_once();
+    ck_assert_int_eq(add_up().n_dead, 1000);
     end();
 }
 END_TEST
@@ -206,7 +257,9 @@ Suite *suite_consume_outages(void)
     tcase_add_loop_test(tcase, test_an_outage_makes_few_calls_and_no_dead_letters, 0, N_KINDS);
     tcase_add_loop_test(tcase, test_good_records_pass_300_bad_ones, 0, N_KINDS);
     tcase_add_test(tcase, test_no_retry_takes_effect_while_the_breaker_is_open);
-    tcase_add_test(tcase, test_without_the_breaker_an_outage_gets_advice);
+    tcase_add_loop_test(tcase, test_without_the_breaker_an_outage_gets_advice, 0, 2);
+    tcase_add_loop_test(tcase, test_with_unlimited_attempts_no_outage_makes_a_dead_letter, 0, 5 * N_KINDS);
+    tcase_add_loop_test(tcase, test_with_unlimited_attempts_any_number_of_bad_records_pass, 0, N_KINDS);
     suite_add_tcase(suite, tcase);
     return suite;
 }
