@@ -15,23 +15,27 @@ static const char usage[] =
     "  ADDRESS              kafka://HOST:PORT, amqp[s]://HOST, http[s]://SQS_ENDPOINT, or sqs:// for AWS\n"
     "  --group NAME         the consumer group, which Kafka requires\n"
     "  --parallel N         records that run at once (default: 16)\n"
-    "  --attempts N         of a record (default: 10 with --dead-letters, or no limit)\n"
-    "  --dead-letters NAME  the topic or queue for records that have no attempts left\n"
-    "  --timeout SECONDS    of one attempt (default: 300)\n"
-    "  --poison VALUE       fail each record that has this value\n";
+    "  --attempts N         of a record (default: no limit)\n"
+    "  --dead-letters NAME  the topic or queue for bad records\n"
+    "  --timeout SECONDS    of one attempt (default: 30)\n"
+    "  --poison VALUE       treat each record that has this value as bad\n";
 
 struct settings {
-    lambdainvoke::consume_options options = lambdainvoke::consume_options().circuit_breaker();
+    lambdainvoke::consume_options options = lambdainvoke::consume_options()
+                                                .attempts(lambdainvoke::unlimited)
+                                                .circuit_breaker()
+                                                .timeout(std::chrono::seconds(30));
     uint32_t workers = 16;
     std::optional<std::string> poison;
 };
 
+/* no_retry makes a dead letter, and any other exception a retry. */
 static void handle(const lambdainvoke::record &record, const settings &given)
 {
     static std::mutex output;
 
     if (given.poison && record.value() == *given.poison)
-        throw std::runtime_error("the record is poison");
+        throw lambdainvoke::no_retry("the record is poison");
     const std::lock_guard<std::mutex> lock(output);
     std::cout << record.key() << '\t' << record.value();
     for (const auto &header : record.headers())

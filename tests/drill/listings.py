@@ -16,11 +16,13 @@ TOP = HERE.parent.parent
 SERVE = re.compile(r"\bli_engine_serve\(|(\.|->)serve\(")
 
 C_JOB = "return drill_job(invocation);"
-C_RECORD = """return drill_record(order->value.ptr, order->value.len, order->attempt) == LI_DONE ? LI_DONE
+C_RECORD = """if (strstr(order->value.ptr, "item-bad")) li_invocation_no_retry(invocation);
+    return drill_record(order->value.ptr, order->value.len, order->attempt) == LI_DONE ? LI_DONE
     : li_batch_fail(invocation, order, "planned by the drill");"""
 THROW = 'throw std::runtime_error("planned by the drill");'
 CPP_JOB = f"if (drill_job(drill_current_job()) != LI_DONE) {THROW}"
-CPP_RECORD = f"if (drill_record(order.value().data(), order.value().size(), order.attempt()) != LI_DONE) {THROW}"
+CPP_RECORD = f"""{{ if (order.value().find("item-bad") == 0) throw lambdainvoke::no_retry("planned by the drill");
+    if (drill_record(order.value().data(), order.value().size(), order.attempt()) != LI_DONE) {THROW} }}"""
 
 PART_AND_ADDRESS = "drill_part(), drill_address()"
 JOBS_DB = {'li_part_sqlite(), "jobs.db"': PART_AND_ADDRESS}
@@ -85,7 +87,7 @@ LISTINGS = {
     "readme-app": Listing("README.md", ("app.c",), {"int32_t print_event(": C_JOB, "int32_t ship(": C_RECORD},
                           {'li_part_sqlite(), "app.db"': PART_AND_ADDRESS}),
     "readme-jobs": Listing("README.md", ("jobs.cc",), {'function("mail",': CPP_JOB}, JOBS_DB),
-    "readme-consume": Listing("README.md", ("consume.cc",), {"[](const lambdainvoke::record &order)": CPP_RECORD}, ORDERS),
+    "readme-consume": Listing("README.md", ("consume.cc",), {"void ship(": CPP_RECORD}, ORDERS_DEAD),
     "webhook": Listing("man/guide/job-queue.md", ("jobs.cc", "webhook.h", "post.cc"),
                        {"int post(std::string_view,": "return drill_job(drill_current_job()) == LI_DONE ? 200 : 503;"}, JOBS_DB),
     "outbox": Listing("man/guide/outbox.md", ("worker.cc",), {'function("ship",': CPP_JOB}, {**JOBS_DB, '"shop.db"': 'drill_setting("OUTBOX")'}),

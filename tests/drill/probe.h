@@ -2,6 +2,8 @@
 #ifndef DRILL_PROBE_H
 #define DRILL_PROBE_H
 
+#include <string.h>
+
 #include <lambdainvoke/batch.h>
 #include <lambdainvoke/part.h>
 

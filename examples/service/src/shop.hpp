@@ -29,7 +29,12 @@ inline void wire_shop(lambdainvoke::engine &shop, const mailer &send_mail)
         accept_order(order, context);
         context.send("mail", order.value(), li::send_options().idempotency_key(order.id()));
     };
-    shop.consume("orders", accept_and_confirm, li::consume_options().attempts(5).dead_letters("orders-dead"));
+    const auto options = li::consume_options()
+                             .attempts(li::unlimited)
+                             .dead_letters("orders-dead")
+                             .circuit_breaker()
+                             .timeout(std::chrono::seconds(30));
+    shop.consume("orders", accept_and_confirm, options);
 }
 
 #endif

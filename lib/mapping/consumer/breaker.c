@@ -64,7 +64,8 @@ static void trip(lii_consumer *c, const char *error)
     if (has_breaker(c) && c->n_samples == 0) /* no record has succeeded in this process */
         refund_attempts(c);
     lii_incident_report(c->poller->mapping, LII_INCIDENT_BREAKER, 1,
-                        ": %d records have failed in a row%s. %s. The last error: %s", FAILED_MOST, what, advise_on_attempts(c), error);
+                        ": %d records have failed in a row%s. %s. The last error: %s", FAILED_MOST, what,
+                        advise_on_attempts(c), error);
 }
 
 static void slow_splitting(lii_consumer *c, const char *error)

@@ -160,8 +160,8 @@ void lii_task_condemn(lii_consumer *c, lii_task *task, uint64_t now_ms)
     lii_plan_task_failed(&p->plan, &task->plan, LII_FAILURE_FINAL, UINT64_MAX, now_ms);
     lii_incident_count(p->mapping, LII_INCIDENT_WARNING, 1);
     lii_log(lii_mapping_logger(p->mapping), LI_LOG_WARN, "%s: mapping %s: record %.*s of %s will not run again%s: %s",
-            p->mapping->name, p->mapping->info.uuid, LII_TEXT(name), lii_partition_of(task->plan.partition)->id,
-            advice, error);
+            p->mapping->name, p->mapping->info.uuid, LII_TEXT(name), lii_partition_of(task->plan.partition)->id, advice,
+            error);
 }
 
 static void take_snooze(lii_consumer *c, lii_task *task, tally *t)

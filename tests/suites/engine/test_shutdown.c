@@ -601,7 +601,8 @@ Suite *suite_shutdown(void)
     tcase_add_test(c, test_a_repeated_signal_is_caught_even_if_the_shutdown_is_faster);
     tcase_add_test(c, test_the_signal_pipe_does_not_replace_closed_standard_streams);
 #ifdef __SANITIZE_THREAD__
-    printf("skipped: shutdown: ThreadSanitizer may never call a signal handler in the child of a process with threads\n");
+    printf(
+        "skipped: shutdown: ThreadSanitizer may never call a signal handler in the child of a process with threads\n");
 #else
     tcase_add_test(c, test_the_signal_of_a_forked_child_ends_only_that_child);
 #endif
