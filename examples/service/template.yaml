@@ -4,6 +4,7 @@ Resources:
     Type: AWS::Serverless::Function
     Properties:
       Runtime: provided.al2023
+      Architectures: [x86_64]   # arm64 if you build on Arm, as a container on an Arm laptop does
       Handler: bootstrap
       CodeUri: build/lambda
       Timeout: 30

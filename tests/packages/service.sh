@@ -16,6 +16,7 @@ fail() { cat log; echo "$@"; exit 1; }
 
 { cmake -B build -DCMAKE_PREFIX_PATH="$prefix" -DCMAKE_CXX_FLAGS='-Wall -Wextra -Werror' && cmake --build build; } >log 2>&1 || fail 'the build has failed'
 build/test_shop >log 2>&1 && grep -qF '[  PASSED  ] 4 tests' log || fail 'the test has failed'
+cmake -B alone -DCMAKE_PREFIX_PATH="$prefix" -DONLY_BOOTSTRAP=ON -DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON >log 2>&1 || fail 'the bootstrap needs GoogleTest'
 
 # ---- production
 start_shop()
