@@ -34,6 +34,7 @@ LACKS = {
     "consumer":    "only a consumer runs single records on all workers",
     "kafka":       "only Kafka has instance IDs, and metadata in its commits",
     "rabbitmq":    "only RabbitMQ has this type of queue",
+    "bandwidth":   "only Kafka and RabbitMQ answer our requests for the lag behind megabytes of records",
     "file":        "only a queue in SQLite is one file with one process",
     "outbox":      "it reads no outbox",
     "service":     "worker.c does not call serve",

@@ -2,14 +2,21 @@
 from __future__ import annotations
 
 import contextlib
+import ctypes
+import fcntl
 import socket
+import struct
+import termios
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from harness import reserve_port
 
 HOST = "127.0.0.1"
+PACKET_BYTES = 4096
+SO_ATTACH_FILTER = 26
+DROP_ALL = ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0))      # the BPF instruction "return 0"
 
 
 def spawn(function: Callable[..., object], *arguments: object) -> threading.Thread:
@@ -23,13 +30,25 @@ def shut(connection: socket.socket) -> None:
         connection.shutdown(socket.SHUT_RDWR)
 
 
+def go_deaf(connection: socket.socket) -> None:
+    """The kernel drops each packet for this socket, so its peer gets no acknowledgement and no reset. It would also repeat its own
+    packets, which a dead machine does not, so those get the time to be acknowledged."""
+    end = time.monotonic() + 0.5
+    while any(fcntl.ioctl(connection, termios.TIOCOUTQ, bytes(4))) and time.monotonic() < end:
+        time.sleep(0.005)
+    connection.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, struct.pack("HP", 1, ctypes.addressof(DROP_ALL)))
+
+
 class Proxy:
     def __init__(self, target: int) -> None:
         self.target = target
         self.port = reserve_port()
         self.address = f"{HOST}:{self.port}"
         self.delay_s = 0.0      # of each response
+        self.bytes_per_s = 0      # of all responses together; 0: no limit
+        self.cut_at = b""      # the open connections vanish when a client sends these bytes, which the server does not get
         self.spoils_password = False
+        self._free_at = 0.0      # when the limited link has sent all packets
         self._is_silent = False
         self._links: dict[socket.socket, socket.socket] = {}      # the server's side of each client
         self._abandoned: list[socket.socket] = []      # they stay open
@@ -51,13 +70,14 @@ class Proxy:
                 shut(server)
 
     def set_silent(self, is_silent: bool) -> None:
-        """A client that has met the silence never gets another byte. The server sees it leave, and frees its locks and messages."""
+        """A client that has met the silence never gets another byte. Neither does the server, whose side stays open as if the client's
+        machine had lost power."""
         with self._lock:
             self._is_silent = is_silent
             while is_silent and self._links:
                 client, server = self._links.popitem()
-                self._abandoned.append(client)
-                shut(server)
+                self._abandoned += [client, server]
+                go_deaf(server)
 
     def read_request(self, client: socket.socket) -> bytes:
         data = client.recv(65536)
@@ -71,6 +91,26 @@ class Proxy:
             server.recv(1, socket.MSG_PEEK)
             time.sleep(self.delay_s)
         return self.read_response(server)
+
+    def _requests(self, client: socket.socket) -> Iterator[bytes]:
+        while data := self.read_request(client):
+            if self.cut_at and self.cut_at in data:
+                yield data[:data.index(self.cut_at)]
+                self.set_silent(True)
+                self.set_silent(False)
+                self.cut_at = b""
+                return
+            yield data
+
+    def _responses(self, server: socket.socket) -> Iterator[bytes]:
+        while data := self._read_late(server):
+            while data and (rate := self.bytes_per_s):
+                packet, data = data[:PACKET_BYTES], data[PACKET_BYTES:]
+                with self._lock:      # a thread that wakes late may catch up
+                    self._free_at = due = max(self._free_at, time.monotonic() - 0.5) + len(packet) / rate
+                time.sleep(max(0, due - time.monotonic()))
+                yield packet
+            yield data
 
     def _accept(self, listener: socket.socket) -> None:
         with listener, contextlib.suppress(OSError):
@@ -88,13 +128,16 @@ class Proxy:
                 client.close()
                 return
             self._links[client] = server
-        spawn(self._copy, client, lambda: self.read_request(client), server)
-        spawn(self._copy, client, lambda: self._read_late(server), client)
+        for connection in client, server:
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        spawn(self._copy, client, self._requests(client), server)
+        spawn(self._copy, client, self._responses(server), client)
 
-    def _copy(self, client: socket.socket, read: Callable[[], bytes], to: socket.socket) -> None:
+    def _copy(self, client: socket.socket, chunks: Iterator[bytes], to: socket.socket) -> None:
         with contextlib.suppress(OSError):
-            to.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while data := read():
+            for data in chunks:
+                if client not in self._links:
+                    break
                 to.sendall(data)
         with self._lock:
             if client in self._links:

@@ -22,6 +22,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path.insert(1, str(HERE.parent / "integration"))
 import deployments  # noqa: F401 (it adds its rows to INCIDENTS)
+import links  # noqa: F401 (it adds rows)
 import releases  # noqa: F401 (it adds rows)
 import stalls  # noqa: F401 (it adds rows)
 from cell import Cell

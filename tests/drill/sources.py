@@ -25,6 +25,7 @@ from proxy import HOST, Proxy
 from subjects import OnAws, Subject, control_server, start_server
 
 PARTITIONS = 2
+PADDING = '"' + "x" * 32000      # of an item of the kind "large". The quote ends its name
 BROKER = arn("mq", "broker:drill:b-1")
 
 
@@ -44,7 +45,7 @@ class Source(Subject):
             self.stream = ("long", "short", "short", "bad", *["short"] * 7)
 
     def send(self, cell: Cell, item: str, key: str) -> None:
-        self.publish(item)
+        self.publish(item + PADDING if "large" in item else item)
         cell.ledger.write("accepted", item)
 
     def publish(self, item: str) -> None:
@@ -163,6 +164,15 @@ class Kafka(Source):
         self.writer = kafka_client.Writer(servers, self.name)
         for partition, item in self.backup:
             self.writer.send(partition, item.encode())
+
+
+class NewerKafka(Kafka):
+    """The worker gets conda-forge's librdkafka instead of Debian's."""
+
+    def open(self, cell: Cell) -> dict[str, str]:
+        folder = Path(os.environ["VENV"], "librdkafka-newer", "lib")
+        assert (folder / "librdkafka.so.1").exists(), f"{folder} has no librdkafka; run make broker-deps"
+        return {**super().open(cell), "LD_LIBRARY_PATH": str(folder)}
 
 
 def queue_mapping(uri: str, name: str) -> dict[str, str]:
@@ -408,13 +418,16 @@ class AwsStream(Source, OnAws):
         self.services.lost_shard = self.records.open[1] if is_on else ""
 
 
+KAFKA = "kafka bandwidth ordered retries partitions hosts replica writes read-only"
 SOURCES = {
-    "kafka":             Kafka("kafka ordered retries partitions hosts replica writes read-only"),
-    "kafka-consumer":    Kafka("kafka ordered retries partitions hosts replica writes read-only consumer"),
-    "kafka-batches":     Kafka("kafka ordered retries partitions hosts replica writes read-only consumer batches"),
-    "rabbitmq":          RabbitMq("rabbitmq ordered retries hosts replica"),
-    "rabbitmq-consumer": RabbitMq("rabbitmq ordered retries hosts replica writes read-only consumer"),
-    "rabbitmq-batches":  RabbitMq("rabbitmq ordered retries hosts replica writes read-only consumer batches"),
+    "kafka":             Kafka(KAFKA),
+    "kafka-consumer":    Kafka(f"{KAFKA} consumer"),
+    "kafka-batches":     Kafka(f"{KAFKA} consumer batches"),
+    "kafka-newer":       NewerKafka(KAFKA),
+    "kafka-newer-consumer": NewerKafka(f"{KAFKA} consumer"),
+    "rabbitmq":          RabbitMq("rabbitmq bandwidth ordered retries hosts replica"),
+    "rabbitmq-consumer": RabbitMq("rabbitmq bandwidth ordered retries hosts replica writes read-only consumer"),
+    "rabbitmq-batches":  RabbitMq("rabbitmq bandwidth ordered retries hosts replica writes read-only consumer batches"),
     "activemq":          ActiveMq("ordered hosts replica"),
     "mongodb":           MongoDb("ordered retries hosts replica"),
     "sqs":               Sqs(""),
