@@ -10,11 +10,15 @@
  * that it has sent ahead. A message that is too large for an event is rejected with a warning, so the queue's
  * dead-letter exchange gets it.
  *
- * Each enabled mapping has a thread, which waits for the socket. The queue's depth is requested every 5 seconds.
+ * Each enabled mapping or consumer has a thread, which waits for the socket and sends heartbeats, also during a long
+ * handler. The heartbeat timeout is 30 seconds, or the broker's if that is shorter. After two or three timeouts, the
+ * broker takes back the messages of a process that is dead, frozen or stopped in a debugger. The queue's depth is
+ * requested every 5 seconds.
  *
  * A consumer (consume.h) has other rules. It acknowledges each message when that is finished, and holds failed messages
  * unacknowledged, so the broker's consumer_timeout applies to all their attempts together. By default, its prefetch
- * grows with the held messages. Dead letters are published on a second connection, with publisher confirms. */
+ * grows with the held messages. Dead letters are published on a second connection, with publisher confirms and without
+ * heartbeats. */
 #ifndef LAMBDAINVOKE_AMQP_H
 #define LAMBDAINVOKE_AMQP_H
 

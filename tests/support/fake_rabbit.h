@@ -24,6 +24,8 @@ typedef struct fake_rabbit {
     } messages[RABBIT_MOST];         /* their bodies: "0", "1", … */
     int n_messages, n_out, most_out; /* without an answer: now, and at most ever */
     int prefetch, heartbeat;         /* as the consumer wants them */
+    int offered_heartbeat;           /* in seconds, below 256; 0: none is proposed */
+    int n_heartbeats;                /* that have arrived */
     int n_returned;                  /* answers that gave something back */
     int n_acks;                      /* answers that took something */
     int n_crossing;                  /* so many new ones are on the line when the next is given back */
@@ -188,13 +190,20 @@ static inline void rabbit_tell_depth_locked(const fake_rabbit *r, int fd, int ch
 
 static inline void rabbit_answer(fake_rabbit *r, int fd, const rabbit_frame *f)
 {
+    char tune[] = "\0\x0a\0\x1e\0\0\0\2\0\0\0\0";
+
+    if (f->type == 8) {
+        r->n_heartbeats++;
+        rabbit_write(fd, 8, 0, "", 0);
+    }
     switch (f->type == 1 ? rabbit_number(f->data, 2) * 1000 + rabbit_number(f->data + 2, 2) : 0) {
-    case 10011: /* a heartbeat each minute, if the client wants one */
+    case 10011:
         r->tells_deletion = memmem(f->data, f->len,
                                    "\x16"
                                    "consumer_cancel_notifyt\1",
                                    25) != NULL;
-        RABBIT_SAY(fd, 0, "\0\x0a\0\x1e\0\0\0\2\0\0\0\x3c");
+        tune[11] = (char)r->offered_heartbeat;
+        RABBIT_SAY(fd, 0, tune);
         break;
     case 10031:
         r->heartbeat = (int)rabbit_number(f->data + 10, 2);
@@ -296,6 +305,7 @@ static inline void rabbit_start(fake_rabbit *r, int n_messages)
     memset(r, 0, sizeof *r);
     pthread_mutex_init(&r->lock, NULL);
     r->n_messages = n_messages;
+    r->offered_heartbeat = 60;
     r->fd = socket(AF_INET, SOCK_STREAM, 0);
     ck_assert_int_eq(bind(r->fd, (const struct sockaddr *)&at, size), 0);
     ck_assert_int_eq(listen(r->fd, 8), 0);

@@ -168,8 +168,7 @@ int lii_rabbit_shrink_prefetch(lii_rabbit *r)
 
 static void send_request(lii_rabbit *r, amqp_method_number_t id, void *method)
 {
-    if (r->broker.state == LII_BROKER_OPEN)
-        lii_rabbit_check(r, amqp_send_method(r->connection, LII_RABBIT_CHANNEL, id, method));
+    lii_rabbit_send(r, LII_RABBIT_CHANNEL, id, method);
 }
 
 static void send_qos(lii_rabbit *r, uint32_t prefetch)
@@ -383,7 +382,9 @@ void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
     requeue_returned(r);
     if (r->is_canceled) {
         r->is_canceled = 0;
+        pthread_mutex_lock(&r->io_lock);
         lii_rabbit_declare_again(r);
+        pthread_mutex_unlock(&r->io_lock);
         r->subscription = subscribe(r, r->subscription.prefetch);
         return;
     }

@@ -2,7 +2,7 @@
  * queue.declare every few seconds, and link.c passes the response on. Nothing waits for it. The same request
  * shows once whether a consumer's dead-letter queue exists.
  *
- * The requests are also the heartbeat by which link.c notices a silent broker. If the broker refuses them, a basic.qos
+ * link.c also notices a silent broker by these requests. If the broker refuses them, a basic.qos
  * takes their place, which has no effect on this channel. */
 #include <stdio.h>
 
@@ -13,12 +13,12 @@ enum { INTERVAL_MS = 5000, STALE_MS = 60000 };
 static void send_method(lii_rabbit *r, amqp_method_number_t id, void *method)
 {
     r->depth.due_ms = UINT64_MAX;
-    lii_rabbit_check(r, amqp_send_method(r->connection, LII_RABBIT_DEPTH_CHANNEL, id, method));
+    lii_rabbit_send(r, LII_RABBIT_DEPTH_CHANNEL, id, method);
 }
 
 static void send_check(lii_rabbit *r, amqp_method_number_t id, void *method)
 {
-    lii_rabbit_check(r, amqp_send_method(r->connection, LII_RABBIT_CHECK_CHANNEL, id, method));
+    lii_rabbit_send(r, LII_RABBIT_CHECK_CHANNEL, id, method);
 }
 
 void lii_rabbit_depth_begin(lii_rabbit *r)
@@ -35,12 +35,12 @@ void lii_rabbit_depth_begin(lii_rabbit *r)
 void lii_rabbit_depth_request(lii_rabbit *r)
 {
     amqp_queue_declare_t request = { .queue = amqp_cstring_bytes(r->broker.queue), .passive = 1 };
-    amqp_basic_qos_t heartbeat = { 0 };
+    amqp_basic_qos_t probe = { 0 };
 
     if (r->broker.state != LII_BROKER_OPEN || r->depth.due_ms > lii_broker_now_ms(&r->broker))
         return;
     if (r->depth.is_refused)
-        send_method(r, AMQP_BASIC_QOS_METHOD, &heartbeat);
+        send_method(r, AMQP_BASIC_QOS_METHOD, &probe);
     else
         send_method(r, AMQP_QUEUE_DECLARE_METHOD, &request);
 }

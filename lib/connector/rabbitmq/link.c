@@ -1,5 +1,5 @@
-/* link.c - the connection to a RabbitMQ broker, for source.c. A thread opens it and watches its socket. The mapping's
- * turn reads its frames without waiting. */
+/* link.c - the connection to a RabbitMQ broker, for source.c. A thread opens it, watches its socket and sends its
+ * heartbeats. The mapping's turn reads its frames without waiting. */
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -13,6 +13,10 @@
 #include "connector/rabbitmq/rabbit.h"
 
 enum { RECONNECT_MS = 250, FRAME_MOST = 131072, GOOD_BYE_S = 1, CANCEL_S = 5, MESSAGE_MOST = 134217728 };
+
+/* RabbitMQ closes a connection after two or three such timeouts of silence. librabbitmq does so after two, which leaves
+ * check_silence the time to name the cause. */
+enum { HEARTBEAT_S = 30 };
 
 /* ---- made, by a thread */
 
@@ -80,8 +84,7 @@ static amqp_socket_t *new_socket(lii_rabbit *r)
     return socket;
 }
 
-/* No heartbeats: they are sent only while somebody reads, and a function may run for a quarter of an hour. A source notices
- * silence through depth.c, and keepalive covers an idle publisher. */
+/* This covers an idle publisher, which has no heartbeats. */
 static void keep_alive(int fd)
 {
     int on = 1;
@@ -117,7 +120,7 @@ static int open_socket(lii_rabbit *r)
     return !atomic_load(&r->is_closing) || fail(r, LI_E_IO, NULL, "the connection attempt was canceled", LI_Z);
 }
 
-int lii_rabbit_log_in(lii_rabbit *r)
+int lii_rabbit_log_in(lii_rabbit *r, int heartbeat_s)
 {
     const char *user = r->broker.user[0] ? r->broker.user : "guest";
     const char *password = r->broker.user[0] ? r->broker.password : "guest";
@@ -131,8 +134,8 @@ int lii_rabbit_log_in(lii_rabbit *r)
 
     if (!open_socket(r))
         return 0;
-    if (!lii_rabbit_succeeded(r, amqp_login_with_properties(r->connection, virtual_host, 0, FRAME_MOST, 0, &client,
-                                                            AMQP_SASL_METHOD_PLAIN, user, password)))
+    if (!lii_rabbit_succeeded(r, amqp_login_with_properties(r->connection, virtual_host, 0, FRAME_MOST, heartbeat_s,
+                                                            &client, AMQP_SASL_METHOD_PLAIN, user, password)))
         return 0;
     amqp_channel_open(r->connection, LII_RABBIT_CHANNEL);
     return lii_rabbit_succeeded(r, amqp_get_rpc_reply(r->connection));
@@ -148,22 +151,29 @@ static int subscribe(lii_rabbit *r)
     return lii_rabbit_succeeded(r, amqp_get_rpc_reply(r->connection));
 }
 
-/* Waits until the turn has read all that there was. Returns 0 if the connection is being closed. */
-static int wait_until_watched(lii_rabbit *r)
+/* Waits until the turn has read all that there was. Returns 0 at the deadline, or if the connection is being closed. */
+static int wait_until_watched(lii_rabbit *r, uint64_t deadline_ns)
 {
+    int is_watched;
+
     pthread_mutex_lock(&r->lock);
-    while (!r->is_watched && !atomic_load(&r->is_closing))
-        pthread_cond_wait(&r->changed, &r->lock);
+    while (!r->is_watched && !atomic_load(&r->is_closing) && !lii_os_cond_wait(&r->changed, &r->lock, deadline_ns))
+        continue;
+    is_watched = r->is_watched;
     pthread_mutex_unlock(&r->lock);
-    return !atomic_load(&r->is_closing);
+    return is_watched && !atomic_load(&r->is_closing);
 }
 
-static void watch_socket(lii_rabbit *r)
+/* Wakes the mapping whenever it awaits the socket and that is readable, until the deadline or the connection's end. */
+static void watch_socket(lii_rabbit *r, uint64_t deadline_ns)
 {
     struct pollfd watched = { .fd = atomic_load(&r->fd), .events = POLLIN };
 
-    while (wait_until_watched(r)) {
-        poll(&watched, 1, -1);
+    while (wait_until_watched(r, deadline_ns)) {
+        uint64_t now_ns = lii_os_now_ns();
+
+        if (now_ns >= deadline_ns || poll(&watched, 1, (int)((deadline_ns - now_ns) / 1000000)) == 0)
+            return;
         pthread_mutex_lock(&r->lock);
         r->is_watched = 0;
         pthread_mutex_unlock(&r->lock);
@@ -171,17 +181,37 @@ static void watch_socket(lii_rabbit *r)
     }
 }
 
+/* The turn cannot do this, because a handler holds it up in an engine without workers. A failure may leave half a frame,
+ * so it ends the connection, which the turn's next read reports. */
+static void send_heartbeat(lii_rabbit *r)
+{
+    const amqp_frame_t heartbeat = { .frame_type = AMQP_FRAME_HEARTBEAT };
+
+    pthread_mutex_lock(&r->io_lock);
+    if (amqp_send_frame(r->connection, &heartbeat) != AMQP_STATUS_OK)
+        shutdown(atomic_load(&r->fd), SHUT_RDWR);
+    pthread_mutex_unlock(&r->io_lock);
+}
+
+/* Opens the connection, and hands it to the turn. An open one then gets two heartbeats in each negotiated timeout. */
 static void *connect_thread(void *user)
 {
     lii_rabbit *r = user;
+    uint64_t interval_ns;
 
     r->status = LI_OK;
-    r->has_logged_in = lii_rabbit_log_in(r);
+    r->has_logged_in = lii_rabbit_log_in(r, HEARTBEAT_S);
     if (r->has_logged_in && !r->is_probe && lii_rabbit_declare(r))
         subscribe(r);
+    interval_ns = (uint64_t)amqp_get_heartbeat(r->connection) * 1000000000 / 2;
     atomic_store_explicit(&r->is_done, 1, memory_order_release); /* pairs with lii_rabbit_connected's acquire */
     r->broker.host->post_event(r->broker.host->host, LI_SOURCE_READY, NULL, 0);
-    watch_socket(r);
+    while (r->status == LI_OK) {
+        watch_socket(r, lii_os_now_ns() + interval_ns);
+        if (atomic_load(&r->is_closing))
+            break;
+        send_heartbeat(r);
+    }
     return NULL;
 }
 
@@ -259,7 +289,7 @@ void lii_rabbit_drop_all(lii_rabbit *r)
     r->unfetched_bytes = 0;
 }
 
-/* The shutdown interrupts the thread's login or poll. */
+/* The shutdown interrupts the thread's login, poll or heartbeat. */
 static void end_thread(lii_rabbit *r)
 {
     pthread_mutex_lock(&r->lock);
@@ -281,9 +311,11 @@ static void unsubscribe(lii_rabbit *r)
     struct timeval most = { CANCEL_S, 0 };
 
     lii_rabbit_cancel_extras(r);
+    pthread_mutex_lock(&r->io_lock);
     amqp_set_rpc_timeout(r->connection, &most);
     if (amqp_basic_cancel(r->connection, LII_RABBIT_CHANNEL, amqp_cstring_bytes(r->subscription.tag)))
         amqp_basic_nack(r->connection, LII_RABBIT_CHANNEL, 0, 1, 1);
+    pthread_mutex_unlock(&r->io_lock);
 }
 
 /* The broker's response shows that it has read all acknowledgements. It requeues the other messages in their order.
@@ -294,8 +326,10 @@ static void close_gracefully(lii_rabbit *r)
 
     if (r->broker.is_consumer && !r->is_probe && !r->options.is_in_order)
         unsubscribe(r);
+    pthread_mutex_lock(&r->io_lock);
     amqp_set_rpc_timeout(r->connection, &most);
     amqp_connection_close(r->connection, AMQP_REPLY_SUCCESS);
+    pthread_mutex_unlock(&r->io_lock);
 }
 
 void lii_rabbit_close(lii_rabbit *r)
@@ -350,6 +384,27 @@ void lii_rabbit_check(lii_rabbit *r, int status)
         lose(r, "the connection has failed", amqp_cstring_bytes(amqp_error_string2(status)));
 }
 
+/* ---- written */
+
+void lii_rabbit_send(lii_rabbit *r, amqp_channel_t channel, amqp_method_number_t id, void *method)
+{
+    int status;
+
+    if (r->broker.state != LII_BROKER_OPEN)
+        return;
+    pthread_mutex_lock(&r->io_lock);
+    status = amqp_send_method(r->connection, channel, id, method);
+    pthread_mutex_unlock(&r->io_lock);
+    lii_rabbit_check(r, status);
+}
+
+void lii_rabbit_reject(lii_rabbit *r, uint64_t tag)
+{
+    amqp_basic_reject_t reject = { .delivery_tag = tag };
+
+    lii_rabbit_send(r, LII_RABBIT_CHANNEL, AMQP_BASIC_REJECT_METHOD, &reject);
+}
+
 /* ---- read */
 
 static lii_rabbit_message *message_new(lii_rabbit *r)
@@ -390,7 +445,7 @@ static void whole(lii_rabbit *r)
 static void reject_huge(lii_rabbit *r)
 {
     lii_broker_report(&r->broker, LI_SOURCE_SKIPPED, "a message of more than 128 MB is rejected");
-    lii_rabbit_check(r, amqp_basic_reject(r->connection, LII_RABBIT_CHANNEL, r->half->tag, 0));
+    lii_rabbit_reject(r, r->half->tag);
     lii_rabbit_drop(r, r->half);
     r->half = NULL;
 }
@@ -506,13 +561,25 @@ static int take_frame(lii_rabbit *r, const amqp_frame_t *f)
     return AMQP_STATUS_OK;
 }
 
+/* Frees the previous frame, and does not wait for the next. Returns a status of librabbitmq. */
+static int read_frame(lii_rabbit *r, amqp_frame_t *frame)
+{
+    struct timeval none = { 0, 0 };
+    int status;
+
+    pthread_mutex_lock(&r->io_lock);
+    amqp_maybe_release_buffers(r->connection);
+    status = amqp_simple_wait_frame_noblock(r->connection, frame, &none);
+    pthread_mutex_unlock(&r->io_lock);
+    return status;
+}
+
 /* Reads until the buffers of librabbitmq and TLS are empty, because the thread sees only the socket. */
 void lii_rabbit_read(lii_rabbit *r)
 {
     while (r->broker.state == LII_BROKER_OPEN) {
-        struct timeval none = { 0, 0 };
         amqp_frame_t frame;
-        int status = amqp_simple_wait_frame_noblock(r->connection, &frame, &none);
+        int status = read_frame(r, &frame);
 
         if (status == AMQP_STATUS_TIMEOUT)
             break;
@@ -520,7 +587,6 @@ void lii_rabbit_read(lii_rabbit *r)
         if (status == AMQP_STATUS_OK)
             status = take_frame(r, &frame);
         lii_rabbit_check(r, status);
-        amqp_maybe_release_buffers(r->connection);
     }
     report_stream(r);
     check_silence(r);

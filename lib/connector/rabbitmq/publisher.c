@@ -100,6 +100,7 @@ static int set_up_channel(lii_rabbit *r)
     return lii_rabbit_succeeded(r, amqp_get_rpc_reply(r->connection));
 }
 
+/* It has no heartbeats, because nothing serves it between letters. It holds no messages that others could need. */
 static void connect_link(publisher *p)
 {
     lii_rabbit *r = p->link;
@@ -107,7 +108,7 @@ static void connect_link(publisher *p)
     r->connection = amqp_new_connection();
     if (!r->connection)
         set_result(p, LI_E_NOMEM, NULL);
-    else if (lii_rabbit_log_in(r) && set_up_channel(r))
+    else if (lii_rabbit_log_in(r, 0) && set_up_channel(r))
         lii_broker_opened(&r->broker);
     else
         fail_link(p);

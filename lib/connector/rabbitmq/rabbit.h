@@ -1,8 +1,8 @@
 /* rabbit.h - a queue of RabbitMQ as event source: what its files share.
  *
- * A thread connects (link.c), and then only wakes the mapping when the socket is readable. From then on, all calls of
- * librabbitmq are in the mapping's turn, which reads without waiting. The broker sends at most one batch of
- * unacknowledged messages, so the next batch waits there. consumer.c has the different rules of li_consume. */
+ * A thread connects (link.c). From then on, it only sends heartbeats, and wakes the mapping when the socket is readable.
+ * All other calls of librabbitmq are in the mapping's turn, which reads without waiting. The broker sends at most one
+ * batch of unacknowledged messages, so the next batch waits there. consumer.c has the different rules of li_consume. */
 #ifndef LII_CONNECTOR_RABBITMQ_RABBIT_H
 #define LII_CONNECTOR_RABBITMQ_RABBIT_H
 
@@ -81,6 +81,7 @@ typedef struct lii_rabbit_declaration {
 typedef struct lii_rabbit {
     lii_broker broker; /* first */
     amqp_connection_state_t connection;
+    pthread_mutex_t io_lock;  /* for each call on an open connection, because librabbitmq is not thread-safe */
     uint32_t n_subscriptions; /* so far */
     int32_t may_be_stream;    /* neither a message nor the consumer count has shown an ordinary queue */
     int32_t is_stream_reported;
@@ -172,7 +173,7 @@ li_status lii_rabbit_declaration_read(lii_rabbit *r, const li_consume_options *o
 
 /* ---- declare.c */
 int lii_rabbit_declare(lii_rabbit *r);        /* blocks, and fails like lii_rabbit_log_in */
-void lii_rabbit_declare_again(lii_rabbit *r); /* does not wait; a refusal loses the connection */
+void lii_rabbit_declare_again(lii_rabbit *r); /* with io_lock; does not wait. A refusal loses the connection */
 
 /* ---- publisher.c. link is an unopened source of the dead-letter queue. It is taken, also after LI_E_NOMEM. */
 li_status lii_rabbit_publisher_new(lii_rabbit *link, li_destination *destination);
@@ -182,9 +183,9 @@ li_status lii_rabbit_publisher_new(lii_rabbit *link, li_destination *destination
 amqp_basic_properties_t *lii_rabbit_letter_properties(const li_record *record, const char *user, amqp_pool_t *pool);
 
 /* ---- link.c */
-/* Blocks until r->connection has its first channel. After a failure, this function and the next return 0, and set
- * status, reason and why. */
-int lii_rabbit_log_in(lii_rabbit *r);
+/* Blocks until r->connection has its first channel. heartbeat_s is the longest timeout to negotiate, or 0 for no
+ * heartbeats. After a failure, this function and the next return 0, and set status, reason and why. */
+int lii_rabbit_log_in(lii_rabbit *r, int heartbeat_s);
 int lii_rabbit_succeeded(lii_rabbit *r, amqp_rpc_reply_t reply);
 void lii_rabbit_connect(lii_rabbit *r, int is_probe);
 void lii_rabbit_connected(lii_rabbit *r); /* looks whether it is, and says so */
@@ -192,6 +193,9 @@ void lii_rabbit_close(lii_rabbit *r);
 void lii_rabbit_read(lii_rabbit *r);              /* what has arrived; the connection may turn out to be lost */
 void lii_rabbit_watch(lii_rabbit *r);             /* LI_SOURCE_READY is posted once, when more has arrived */
 void lii_rabbit_check(lii_rabbit *r, int status); /* an error of librabbitmq loses the connection */
+/* Does nothing unless the connection is open. A failure loses it. */
+void lii_rabbit_send(lii_rabbit *r, amqp_channel_t channel, amqp_method_number_t id, void *method);
+void lii_rabbit_reject(lii_rabbit *r, uint64_t tag); /* for the queue's dead-letter exchange */
 void lii_rabbit_drop(lii_rabbit *r, lii_rabbit_message *message);
 void lii_rabbit_drop_all(lii_rabbit *r); /* that wait here */
 

@@ -21,6 +21,7 @@ void lii_rabbit_free(void *self)
     empty_amqp_pool(&r->declaration.pool);
     pthread_cond_destroy(&r->changed);
     pthread_mutex_destroy(&r->lock);
+    pthread_mutex_destroy(&r->io_lock);
     lii_broker_free(&r->broker);
 }
 
@@ -64,12 +65,20 @@ static li_status rabbit_lanes(void *self, li_source_lane *lanes, size_t max, siz
 static void requeue_failed(lii_rabbit *r)
 {
     const uint64_t *tags = (const uint64_t *)(const void *)r->failed_tags.data;
-    int status = AMQP_STATUS_OK;
 
-    for (size_t i = 0; status == AMQP_STATUS_OK && i < r->failed_tags.len / sizeof *tags; i++)
-        status = amqp_basic_reject(r->connection, LII_RABBIT_CHANNEL, tags[i], 1);
+    for (size_t i = 0; i < r->failed_tags.len / sizeof *tags; i++) {
+        amqp_basic_reject_t reject = { .delivery_tag = tags[i], .requeue = 1 };
+
+        lii_rabbit_send(r, LII_RABBIT_CHANNEL, AMQP_BASIC_REJECT_METHOD, &reject);
+    }
     lii_buf_clear(&r->failed_tags);
-    lii_rabbit_check(r, status);
+}
+
+static void requeue_up_to(lii_rabbit *r, uint64_t tag)
+{
+    amqp_basic_nack_t nack = { .delivery_tag = tag, .multiple = 1, .requeue = 1 };
+
+    lii_rabbit_send(r, LII_RABBIT_CHANNEL, AMQP_BASIC_NACK_METHOD, &nack);
 }
 
 /* Requeues the failed messages, and all that came after them. From RabbitMQ 4.3 on, basic.reject counts toward the
@@ -93,8 +102,8 @@ static void give_back(lii_rabbit *r)
     r->settled_tag = r->last_tag;
     r->back_ms = lii_broker_now_ms(&r->broker) + LII_RABBIT_BACK_MS;
     requeue_failed(r);
-    if (r->broker.state == LII_BROKER_OPEN && tag > 0)
-        lii_rabbit_check(r, amqp_basic_nack(r->connection, LII_RABBIT_CHANNEL, tag, 1, 1));
+    if (tag > 0)
+        requeue_up_to(r, tag);
 }
 
 lii_rabbit_subscription *lii_rabbit_subscription_of(lii_rabbit *r, const lii_rabbit_message *m)
@@ -183,8 +192,9 @@ static void rabbit_release(void *self, li_fetch *fetch)
 
 static void ack(lii_rabbit *r, uint64_t tag, int is_multiple)
 {
-    if (r->broker.state == LII_BROKER_OPEN)
-        lii_rabbit_check(r, amqp_basic_ack(r->connection, LII_RABBIT_CHANNEL, tag, is_multiple));
+    amqp_basic_ack_t method = { .delivery_tag = tag, .multiple = is_multiple };
+
+    lii_rabbit_send(r, LII_RABBIT_CHANNEL, AMQP_BASIC_ACK_METHOD, &method);
 }
 
 /* A fetch requeues the message after the delay, which is 0 if the message was not tried. */
@@ -235,7 +245,7 @@ static li_status rabbit_settle(void *self, const li_source_lane *lane, const li_
         if (r->depth.n > 0)
             r->depth.n--;
         if (how == LI_SETTLE_DROP)
-            lii_rabbit_check(r, amqp_basic_reject(r->connection, LII_RABBIT_CHANNEL, m->tag, 0));
+            lii_rabbit_reject(r, m->tag);
         else if (m->tag == r->settled_tag + 1)
             r->settled_tag++;
         else
@@ -324,8 +334,12 @@ li_status lii_rabbit_make(const li_allocator *allocator, const lii_broker_option
 
     if (!r)
         return status;
+    if (lii_os_cond_init(&r->changed) != 0) {
+        lii_broker_free(&r->broker);
+        return lii_no_memory(err, "a source");
+    }
     pthread_mutex_init(&r->lock, NULL);
-    pthread_cond_init(&r->changed, NULL);
+    pthread_mutex_init(&r->io_lock, NULL);
     lii_buf_init(&r->failed_tags, &r->broker.allocator);
     source->ops = &ops;
     source->self = r;

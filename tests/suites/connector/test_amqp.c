@@ -274,7 +274,7 @@ static void read_all(fake_rabbit *rabbit, uint32_t batch_size)
     read_all_at(rabbit, batch_size, NULL);
 }
 
-START_TEST(test_esm_132_esm_300_esm_301_esm_302_a_batch_that_failed_goes_back_whole_after_a_while_and_comes_again_first)
+START_TEST(test_esm_132_esm_300_esm_302_a_batch_that_failed_goes_back_whole_after_a_while_and_comes_again_first)
 {
     fake_rabbit rabbit;
 
@@ -287,7 +287,7 @@ START_TEST(test_esm_132_esm_300_esm_301_esm_302_a_batch_that_failed_goes_back_wh
     ck_assert_int_eq(rabbit.messages[2].n_rejected, 2);
     ck_assert_int_eq(rabbit.prefetch, 3);
     ck_assert_int_eq(rabbit.most_out, 3);
-    ck_assert_int_eq(rabbit.heartbeat, 0); /* none is promised, which a function could keep us from sending */
+    ck_assert_int_eq(rabbit.heartbeat, 30);
 }
 END_TEST
 
@@ -545,6 +545,40 @@ START_TEST(test_a_response_that_is_read_late_is_not_silence)
     ck_assert_uint_eq(count_lanes(), 1);
     ck_assert_int_eq(alone.h.status, LI_OK);
     close_alone();
+}
+END_TEST
+
+static int count_heartbeats(void)
+{
+    int n;
+
+    pthread_mutex_lock(&alone.rabbit.lock);
+    n = alone.rabbit.n_heartbeats;
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    return n;
+}
+
+/* Nothing calls the source, as during a long handler in an engine without workers. In the second run, it has been
+ * waiting for messages. */
+START_TEST(test_esm_301_heartbeats_go_on_while_the_mapping_has_no_turn)
+{
+    int n_before;
+
+    rabbit_start(&alone.rabbit, 0);
+    pthread_mutex_lock(&alone.rabbit.lock);
+    alone.rabbit.offered_heartbeat = 3;
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    heard_new(&alone.h);
+    alone.source = source_at(alone.rabbit.port);
+    ck_assert_int_eq(alone.source->ops->open(alone.source->self, &alone.h.host, NULL), LI_OK);
+    alone.fetch = (li_fetch){ .size = sizeof alone.fetch, .items = alone.items, .max = 1 };
+    ck_assert_int_eq(alone.source->ops->fetch(alone.source->self, NULL, 0, &alone.fetch), LI_OK);
+    if (_i == 1)
+        wait_for_lag(0);
+    n_before = count_heartbeats();
+    WAIT_UNTIL(count_heartbeats() >= n_before + 2);
+    close_alone();
+    ck_assert_int_eq(alone.rabbit.heartbeat, 3);
 }
 END_TEST
 
@@ -1346,8 +1380,7 @@ Suite *suite_amqp(void)
     tcase_add_loop_test(t, test_esm_20_a_rabbit_that_answers_wrongly_or_never_is_told_and_tried_again_later, 0,
                         N_BAD_BROKERS);
     tcase_add_test(
-        t,
-        test_esm_132_esm_300_esm_301_esm_302_a_batch_that_failed_goes_back_whole_after_a_while_and_comes_again_first);
+        t, test_esm_132_esm_300_esm_302_a_batch_that_failed_goes_back_whole_after_a_while_and_comes_again_first);
     tcase_add_test(t, test_esm_130_headers_of_each_type_reach_the_function);
     tcase_add_test(t, test_esm_303_one_acknowledgement_covers_a_whole_batch);
     tcase_add_loop_test(t, test_esm_356_what_was_given_back_comes_before_what_crossed_it_on_the_line, 0, 2);
@@ -1375,6 +1408,7 @@ Suite *suite_amqp(void)
     tcase_add_test(t, test_the_prefetch_follows_the_handlers_rate_and_the_size_of_messages);
     tcase_add_loop_test(t, test_a_silent_broker_and_its_return_are_noticed_without_a_fetch, 0, 2);
     tcase_add_test(t, test_a_response_that_is_read_late_is_not_silence);
+    tcase_add_loop_test(t, test_esm_301_heartbeats_go_on_while_the_mapping_has_no_turn, 0, 2);
     tcase_add_loop_test(t, test_only_a_stream_keeps_its_subscription_and_gets_a_warning, 0, 3);
     tcase_add_loop_test(t, test_a_pause_returns_messages_once_but_keeps_those_of_a_stream, 0, 2);
     tcase_add_test(t, test_the_first_subscription_covers_an_explicit_parallel);
