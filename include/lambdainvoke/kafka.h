@@ -30,7 +30,8 @@
  *
  * Closing a source waits up to five seconds for its last commit, and leave_ms longer if its group is rebalancing. It
  * then waits up to five seconds to leave the group. After that, a detached thread finishes closing the consumer, which
- * can take session.timeout.ms. Do not unload this library with dlclose during that time. */
+ * can take session.timeout.ms. That thread also takes over if a request for the lag is still unanswered a second later,
+ * and waits for up to socket.timeout.ms. Do not unload this library with dlclose during that time. */
 #ifndef LAMBDAINVOKE_KAFKA_H
 #define LAMBDAINVOKE_KAFKA_H
 

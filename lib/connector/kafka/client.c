@@ -2,11 +2,10 @@
  * IAM authentication through the OAUTHBEARER callback.
  *
  * If a broker is unreachable, librdkafka takes up to session.timeout.ms to close a consumer, and has no call that
- * shortens this. A detached thread therefore destroys each consumer, and the caller waits for it only briefly. */
+ * shortens this. Nor can a lookup be canceled. A detached thread therefore destroys each consumer, and the caller waits for it only briefly. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
-#include <time.h>
 
 #include "base/os.h"
 #include "connector/kafka/kafka.h"
@@ -144,8 +143,10 @@ static lii_kafka_client *client_alloc(rd_kafka_type_t type, rd_kafka_conf_t *con
 {
     lii_kafka_client *c = calloc(1, sizeof *c);
 
-    if (!c)
+    if (!c || lii_os_cond_init(&c->looked_up) != 0) {
+        free(c);
         return NULL;
+    }
     c->user = user;
     lii_buf_init(&c->partition_queues, &lii_malloc_allocator);
     pthread_mutex_init(&c->lock, NULL);
@@ -190,11 +191,19 @@ lii_kafka_client *lii_kafka_client_new(rd_kafka_type_t type, rd_kafka_conf_t *co
     return NULL;
 }
 
+/* Waits for the threads that use the client's handle. */
+static void end_lookups(lii_kafka_client *c)
+{
+    lii_kafka_ticker_stop(&c->ticker);
+    lii_kafka_lookups_end(&c->end_lookups);
+    lii_kafka_lookups_end(&c->start_lookups);
+}
+
 void lii_kafka_client_free(lii_kafka_client *c)
 {
     if (!c)
         return;
-    lii_kafka_ticker_stop(&c->ticker);
+    end_lookups(c);
     if (c->owned)
         rd_kafka_topic_partition_list_destroy(c->owned);
     if (c->ends)
@@ -206,6 +215,7 @@ void lii_kafka_client_free(lii_kafka_client *c)
     free(c->topic_check);
     lii_buf_fini(&c->partition_queues);
     lii_buf_fini(&c->secrets);
+    pthread_cond_destroy(&c->looked_up);
     pthread_mutex_destroy(&c->lock);
     pthread_mutex_destroy(&c->host_lock);
     free(c);
@@ -213,11 +223,16 @@ void lii_kafka_client_free(lii_kafka_client *c)
 
 /* ---- closing a consumer */
 
+/* A lookup usually waits only for the end of an empty fetch, which takes half a second by default. */
+enum { LOOKUPS_MS = 1000 };
+
 typedef struct closing {
     lii_kafka_client *client;
     rd_kafka_queue_t *news, *commits, *records;
     pthread_mutex_t lock;
     pthread_cond_t changed;
+    uint64_t
+        lookups_end_ns; /* while only lookups hold the thread up, the caller waits until then; otherwise UINT64_MAX */
     int is_closed, is_abandoned;
 } closing;
 
@@ -235,14 +250,30 @@ static void destroy_partition_queues(const lii_kafka_client *c)
     }
 }
 
-static void close_now(const closing *c)
+static void destroy_consumer(const closing *c)
 {
-    rd_kafka_consumer_close(c->client->handle);
     destroy_partition_queues(c->client);
     rd_kafka_queue_destroy(c->records);
     rd_kafka_queue_destroy(c->news);
     rd_kafka_queue_destroy(c->commits);
     lii_kafka_client_free(c->client);
+}
+
+/* Returns NULL when out of memory. */
+static closing *closing_new(const closing *given)
+{
+    closing *c = malloc(sizeof *c);
+
+    if (!c)
+        return NULL;
+    *c = *given;
+    if (lii_os_cond_init(&c->changed) != 0) {
+        free(c);
+        return NULL;
+    }
+    pthread_mutex_init(&c->lock, NULL);
+    c->lookups_end_ns = UINT64_MAX;
+    return c;
 }
 
 static void closing_free(closing *c)
@@ -252,12 +283,24 @@ static void closing_free(closing *c)
     free(c);
 }
 
+static void set_lookups_end(closing *c, uint64_t end_ns)
+{
+    pthread_mutex_lock(&c->lock);
+    c->lookups_end_ns = end_ns;
+    pthread_cond_signal(&c->changed);
+    pthread_mutex_unlock(&c->lock);
+}
+
 static void *close_main(void *argument)
 {
     closing *c = argument;
     int is_abandoned;
 
-    close_now(c);
+    rd_kafka_consumer_close(c->client->handle);
+    set_lookups_end(c, lii_os_now_ns() + LOOKUPS_MS * UINT64_C(1000000));
+    end_lookups(c->client);
+    set_lookups_end(c, UINT64_MAX);
+    destroy_consumer(c);
     pthread_mutex_lock(&c->lock);
     c->is_closed = 1;
     is_abandoned = c->is_abandoned;
@@ -268,18 +311,20 @@ static void *close_main(void *argument)
     return NULL;
 }
 
-/* Returns 1 if the thread has finished in time. */
+/* Returns 1 if the thread has finished in time. The consumer has left its group before it waits for slow lookups. */
 static int wait_for_close(closing *c, unsigned wait_ms)
 {
-    struct timespec end;
+    uint64_t end_ns = lii_os_now_ns() + wait_ms * UINT64_C(1000000);
     int is_closed;
 
-    clock_gettime(CLOCK_REALTIME, &end);
-    end.tv_sec += (time_t)(wait_ms / 1000) + (end.tv_nsec + (long)(wait_ms % 1000) * 1000000) / 1000000000;
-    end.tv_nsec = (end.tv_nsec + (long)(wait_ms % 1000) * 1000000) % 1000000000;
     pthread_mutex_lock(&c->lock);
-    while (!c->is_closed && pthread_cond_timedwait(&c->changed, &c->lock, &end) == 0)
-        ;
+    while (!c->is_closed) {
+        uint64_t until_ns = c->lookups_end_ns < end_ns ? c->lookups_end_ns : end_ns;
+
+        if (lii_os_now_ns() >= until_ns)
+            break;
+        lii_os_cond_wait(&c->changed, &c->lock, until_ns);
+    }
     is_closed = c->is_closed;
     c->is_abandoned = !is_closed;
     pthread_mutex_unlock(&c->lock);
@@ -289,20 +334,16 @@ static int wait_for_close(closing *c, unsigned wait_ms)
 void lii_kafka_consumer_close(const lii_kafka *k, unsigned wait_ms)
 {
     closing given = { .client = k->consumer, .news = k->news, .commits = k->commits, .records = k->buffer.queue };
-    closing *c = malloc(sizeof *c);
+    closing *c = closing_new(&given);
     pthread_t thread;
 
     token_attach(k->consumer->token, NULL);
     pthread_mutex_lock(&k->consumer->host_lock);
     k->consumer->host = NULL;
     pthread_mutex_unlock(&k->consumer->host_lock);
-    if (c) {
-        *c = given;
-        pthread_mutex_init(&c->lock, NULL);
-        pthread_cond_init(&c->changed, NULL);
-    }
     if (!c || lii_spawn(&thread, close_main, c) != 0) {
-        close_now(&given);
+        rd_kafka_consumer_close(k->consumer->handle);
+        destroy_consumer(&given);
     } else if (wait_for_close(c, wait_ms)) {
         pthread_join(thread, NULL);
     } else {

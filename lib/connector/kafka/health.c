@@ -70,7 +70,7 @@ static void show_concern(const lii_kafka *k)
         k->host->state(k->host->host, LI_E_TIMEOUT, "the consumer group does not finish its rebalance", text);
     } else if (unreadable) {
         snprintf(text, sizeof text,
-                 "PROBLEM: The partition %s has been unavailable for %d seconds (%s). Check its leader.",
+                 "PROBLEM: The partition %s has been unavailable for at least %d seconds (%s). Check its leader.",
                  unreadable->id, LII_OWED_LIMIT_S, rd_kafka_err2str(unreadable->lookup_err));
         k->host->state(k->host->host, LI_E_TIMEOUT, "a Kafka partition cannot be read", text);
     } else if (k->concern == CONCERN_COMMIT) {

@@ -31,6 +31,7 @@ enum { LII_KAFKA_TOPIC_MOST = 249, LII_KAFKA_REGION = 32 };
 typedef struct lii_kafka_login lii_kafka_login;
 typedef struct lii_kafka_token lii_kafka_token;
 typedef struct lii_kafka_block lii_kafka_block;
+typedef struct lii_kafka_lookup lii_kafka_lookup;
 typedef struct lii_kafka_producer lii_kafka_producer;
 typedef struct lii_kafka_topic_check lii_kafka_topic_check;
 
@@ -76,6 +77,8 @@ typedef struct lii_kafka_client {
     lii_kafka_token *token; /* NULL: none */
     void *user;
     lii_kafka_ticker ticker;
+    lii_kafka_lookup *end_lookups;      /* the ticker's */
+    lii_kafka_lookup *start_lookups;    /* those of start_offset.c's thread */
     lii_kafka_topic_check *topic_check; /* NULL: it reads no list of topics */
     lii_buf partition_queues;           /* a pointer for each partition that the consumer has had */
     lii_buf secrets;                    /* as the query of a URI, for li_uri_redact */
@@ -88,6 +91,7 @@ typedef struct lii_kafka_client {
     const li_source_host *host; /* NULL: it has no open source */
 
     pthread_mutex_t lock;                   /* guards the following members of a consumer */
+    pthread_cond_t looked_up;               /* a lookup has finished */
     int is_joining;                         /* it has asked to join its group, or is about to, and has no result yet */
     uint64_t heartbeat_ms;                  /* when the last heartbeat was answered, by lii_kafka_real_ms */
     rd_kafka_topic_partition_list_t *owned; /* the partitions whose ends the ticker looks up; may be NULL */
@@ -189,6 +193,7 @@ typedef struct lii_kafka_start_offset {
     _Atomic int is_done;  /* the thread has finished */
     _Atomic int is_ended; /* nobody waits for it any more */
     int32_t is_running;
+    rd_kafka_resp_err_t reported; /* the thread's last warning */
 } lii_kafka_start_offset;
 
 typedef struct lii_kafka {
@@ -331,7 +336,7 @@ lii_kafka_client *lii_kafka_client_new(rd_kafka_type_t type, rd_kafka_conf_t *co
                                        void *user, char *why, size_t size);
 void lii_kafka_client_free(lii_kafka_client *client);
 /* Takes over k's consumer and queues, whose callbacks must be disabled. They are freed in the background if
- * wait_ms is not enough. */
+ * wait_ms is not enough, or if a lookup is slow. */
 void lii_kafka_consumer_close(const lii_kafka *k, unsigned wait_ms);
 
 /* ---- renew.c: fetches the login, joins the group when it is there, and handles the group's events */
@@ -408,6 +413,15 @@ void lii_kafka_record_lend(lii_kafka_record *record, li_item *item);
 li_status lii_kafka_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user);
 void lii_kafka_block_release(lii_kafka *k, lii_kafka_block *block); /* NULL is fine */
 void lii_kafka_spares_free(lii_kafka *k);
+
+/* ---- lookup.c. *newest begins a chain of requests, which only one thread uses at a time. */
+uint64_t lii_kafka_fetch_timeout_ms(const rd_kafka_conf_t *conf); /* librdkafka discards a fetch that takes longer */
+/* Returns a copy of the list, with the offset for each of its times or an error. Returns NULL after wait_ms, and the next
+ * call then goes on waiting for the same request. */
+rd_kafka_topic_partition_list_t *lii_kafka_look_up(lii_kafka_client *consumer, lii_kafka_lookup **newest,
+                                                   const rd_kafka_topic_partition_list_t *list, int wait_ms);
+void lii_kafka_lookups_forget(lii_kafka_lookup **newest); /* the next call makes a new request */
+void lii_kafka_lookups_end(lii_kafka_lookup **newest);    /* waits for their threads */
 
 /* ---- lag.c */
 int lii_kafka_lag_tick(void *consumer);

@@ -21,17 +21,24 @@ static void replace_list(lii_kafka_client *c, rd_kafka_topic_partition_list_t **
         rd_kafka_topic_partition_list_destroy(old);
 }
 
-/* Each partition gets its end or an error. librdkafka can skip a partition without a leader, and still report success. */
-static void look_up_ends(rd_kafka_t *handle, rd_kafka_topic_partition_list_t *list, int wait_ms)
+/* Takes the list, and returns one in which each partition has its end or an error. A late response may be about an earlier
+ * list. librdkafka can skip a partition without a leader, and still report success. */
+static rd_kafka_topic_partition_list_t *look_up_ends(lii_kafka_client *c, rd_kafka_topic_partition_list_t *list,
+                                                     int wait_ms)
 {
-    rd_kafka_resp_err_t err = rd_kafka_offsets_for_times(handle, list, wait_ms);
+    rd_kafka_topic_partition_list_t *result = lii_kafka_look_up(c, &c->end_lookups, list, wait_ms);
 
+    if (result) {
+        rd_kafka_topic_partition_list_destroy(list);
+        list = result;
+    }
     for (int i = 0; i < list->cnt; i++)
         if (list->elems[i].offset < 0 && !list->elems[i].err)
-            list->elems[i].err = err ? err : RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
+            list->elems[i].err = result ? RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE : RD_KAFKA_RESP_ERR__TIMED_OUT;
+    return list;
 }
 
-/* The request may have to wait behind a fetch. */
+/* A request may have to wait behind an empty fetch. One that takes even longer gives its result to a later tick. */
 int lii_kafka_lag_tick(void *consumer)
 {
     lii_kafka_client *c = consumer;
@@ -44,7 +51,9 @@ int lii_kafka_lag_tick(void *consumer)
     pthread_mutex_unlock(&c->lock);
     lii_kafka_progress_read_back(c, list);
     if (list->cnt > 0)
-        look_up_ends(c->handle, list, wait_ms);
+        list = look_up_ends(c, list, wait_ms);
+    else
+        lii_kafka_lookups_forget(&c->end_lookups);
     replace_list(c, &c->ends, list);
     pthread_mutex_lock(&c->host_lock);
     if (c->host)
@@ -82,14 +91,25 @@ static int64_t count_from(const lii_kafka_lane *lane, const lii_kafka_record *re
     return end - from;
 }
 
-static void take_end(lii_kafka_lane *lane, const rd_kafka_topic_partition_t *result)
+/* On a slow link, neither a record nor a response arrives until a whole fetch has. A lookup without a response therefore
+ * counts as a failure only when librdkafka would have discarded that fetch. */
+static void begin_owing(const lii_kafka *k, lii_kafka_lane *lane)
+{
+    uint64_t fetch_end_ns = lii_os_now_ns() + lii_kafka_fetch_timeout_ms(k->conf) * 1000000;
+
+    lii_owed_begin(&lane->owed);
+    if (lane->lookup_err == RD_KAFKA_RESP_ERR__TIMED_OUT && lane->owed.deadline_ns < fetch_end_ns)
+        lane->owed.deadline_ns = fetch_end_ns;
+}
+
+static void take_end(const lii_kafka *k, lii_kafka_lane *lane, const rd_kafka_topic_partition_t *result)
 {
     lane->lookup_err = result->err;
     lane->end = result->err ? -1 : result->offset;
-    if (result->err)
-        lii_owed_begin(&lane->owed);
-    else
+    if (!result->err)
         lii_owed_clear(&lane->owed);
+    else if (lane->owed.deadline_ns == 0)
+        begin_owing(k, lane);
 }
 
 int lii_kafka_lag_update(lii_kafka *k)
@@ -112,7 +132,7 @@ int lii_kafka_lag_update(lii_kafka *k)
 
         if (!lane || lane->until_ms)
             continue;
-        take_end(lane, &ends->elems[i]);
+        take_end(k, lane, &ends->elems[i]);
         if (lane->end >= 0)
             n_known++;
         if (count_from(lane, lane->first) > 0)

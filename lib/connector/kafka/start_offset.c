@@ -30,12 +30,36 @@ static rd_kafka_resp_err_t first_error(rd_kafka_resp_err_t err, const rd_kafka_t
     return err;
 }
 
-/* Replaces each time in the list with the offset of the first record that is at least as late, or with a negative one. */
-static rd_kafka_resp_err_t ask(const lii_kafka *k, rd_kafka_topic_partition_list_t *list)
+static void warn_once(lii_kafka *k, rd_kafka_resp_err_t err)
 {
+    if (err != k->start_offset.reported)
+        lii_kafka_report(k->host, LI_SOURCE_WARNING, NULL, 0,
+                         "cannot look up the starting offsets of %s, and keeps trying: %s", k->subscription.label,
+                         rd_kafka_err2str(err));
+    k->start_offset.reported = err;
+}
+
+/* Replaces each time in the list with the offset of the first record that is at least as late, or with a negative one.
+ * The request may wait behind a slow fetch of other partitions, so only the end of the search ends the wait. */
+static rd_kafka_resp_err_t ask(lii_kafka *k, rd_kafka_topic_partition_list_t *list)
+{
+    lii_kafka_lookup **lookups = &k->consumer->start_lookups;
+    rd_kafka_topic_partition_list_t *result;
+    rd_kafka_resp_err_t err;
+
     if (list->cnt == 0)
         return RD_KAFKA_RESP_ERR_NO_ERROR;
-    return first_error(rd_kafka_offsets_for_times(k->client, list, ASK_MS), list);
+    lii_kafka_lookups_forget(lookups);
+    while ((result = lii_kafka_look_up(k->consumer, lookups, list, ASK_MS)) == NULL) {
+        if (atomic_load(&k->start_offset.is_ended))
+            return RD_KAFKA_RESP_ERR__TIMED_OUT;
+        warn_once(k, RD_KAFKA_RESP_ERR__TIMED_OUT);
+    }
+    for (int i = 0; i < list->cnt; i++)
+        list->elems[i].offset = result->elems[i].offset;
+    err = first_error(RD_KAFKA_RESP_ERR_NO_ERROR, result);
+    rd_kafka_topic_partition_list_destroy(result);
+    return err;
 }
 
 /* How many partitions the topic has. */
@@ -99,7 +123,7 @@ static int64_t choose(const lii_kafka *k, const rd_kafka_topic_partition_t *foun
 }
 
 /* The ends are asked for first, so that a record which arrives between the requests is not skipped. */
-static rd_kafka_resp_err_t search_by_time(const lii_kafka *k, rd_kafka_topic_partition_list_t *all)
+static rd_kafka_resp_err_t search_by_time(lii_kafka *k, rd_kafka_topic_partition_list_t *all)
 {
     const li_source_position *from = k->host->from;
     uint64_t time_ms = from->kind == LI_POSITION_TIME ? from->time_ms : k->latest_ms;
@@ -126,7 +150,7 @@ static rd_kafka_resp_err_t search_by_time(const lii_kafka *k, rd_kafka_topic_par
 }
 
 /* The partitions are of one topic, and have the group's offsets. TRIM_HORIZON is left to librdkafka's auto.offset.reset. */
-static rd_kafka_resp_err_t find_in_topic(const lii_kafka *k, rd_kafka_topic_partition_list_t *partitions)
+static rd_kafka_resp_err_t find_in_topic(lii_kafka *k, rd_kafka_topic_partition_list_t *partitions)
 {
     lii_kafka_topic *topic = lii_kafka_topic_named(&k->subscription, partitions->elems[0].topic);
     rd_kafka_resp_err_t err = RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -181,18 +205,13 @@ static rd_kafka_resp_err_t find(lii_kafka *k)
 static void *find_offsets(void *user)
 {
     static const struct timespec pause = { 0, AGAIN_NS };
-    rd_kafka_resp_err_t reported = RD_KAFKA_RESP_ERR_NO_ERROR;
     rd_kafka_resp_err_t err;
     lii_kafka *k = user;
 
     while ((err = find(k)) != RD_KAFKA_RESP_ERR_NO_ERROR) {
         if (atomic_load(&k->start_offset.is_ended))
             return NULL;
-        if (err != reported)
-            lii_kafka_report(k->host, LI_SOURCE_WARNING, NULL, 0,
-                             "cannot look up the starting offsets of %s, and keeps trying: %s", k->subscription.label,
-                             rd_kafka_err2str(err));
-        reported = err;
+        warn_once(k, err);
         nanosleep(&pause, NULL);
     }
     atomic_store(&k->start_offset.is_done, 1);
@@ -207,6 +226,7 @@ void lii_kafka_start_offset_begin(lii_kafka *k, const rd_kafka_topic_partition_l
     p->partitions = rd_kafka_topic_partition_list_copy(partitions);
     rd_kafka_topic_partition_list_sort(p->partitions, NULL, NULL);
     p->committed = rd_kafka_topic_partition_list_copy(p->partitions);
+    p->reported = RD_KAFKA_RESP_ERR_NO_ERROR;
     atomic_store(&p->is_done, 0);
     atomic_store(&p->is_ended, 0);
 }

@@ -8,7 +8,14 @@
 
 #ifndef __SANITIZE_THREAD__
 
-enum { API_PRODUCE = 0, API_FETCH = 1, API_OFFSET_COMMIT = 8, API_HEARTBEAT = 12, API_INIT_PRODUCER_ID = 22 };
+enum {
+    API_PRODUCE = 0,
+    API_FETCH = 1,
+    API_LIST_OFFSETS = 2,
+    API_OFFSET_COMMIT = 8,
+    API_HEARTBEAT = 12,
+    API_INIT_PRODUCER_ID = 22
+};
 
 static cluster there;
 static member one;
@@ -273,6 +280,33 @@ START_TEST(test_a_partition_without_a_leader_is_unhealthy_while_another_works)
 }
 END_TEST
 
+static int64_t known_end(int32_t partition)
+{
+    const lii_kafka_lane *lane;
+    int64_t end;
+
+    pthread_mutex_lock(&one.mapping->turn_lock);
+    lane = lii_kafka_lane_at(((lii_kafka *)one.spec.source.self)->subscription.topics, partition);
+    end = lane ? lane->end : -1;
+    pthread_mutex_unlock(&one.mapping->turn_lock);
+    return end;
+}
+
+/* Each response takes longer than a tick waits, as behind the fetches on a slow link. */
+START_TEST(test_a_late_response_still_gives_the_end_of_a_partition)
+{
+    produce_many(there.producer, "orders", 0, 1, 1);
+    member_join(&one);
+    WAIT_UNTIL(member_progress(&one).position == 1 && known_end(0) == 1);
+    for (int i = 0; i < 100; i++)
+        rd_kafka_mock_broker_push_request_error_rtts(there.mock, 1, API_LIST_OFFSETS, 1, RD_KAFKA_RESP_ERR_NO_ERROR,
+                                                     5000);
+    produce_many(there.producer, "orders", 0, 1, 1);
+    WAIT_UNTIL(known_end(0) == 2);
+    ck_assert_int_eq(li_engine_check_backends(one.engine, NULL), LI_OK);
+}
+END_TEST
+
 START_TEST(test_a_missing_group_and_the_warnings_of_librdkafka_are_logged)
 {
     static const char *const settings[] = { "group.id", "mine", "sasl.mechanisms", "PLAIN", NULL };
@@ -307,6 +341,7 @@ Suite *suite_kafka_reports(void)
     tcase_add_test(t, test_a_missing_group_and_the_warnings_of_librdkafka_are_logged);
     tcase_add_test(t, test_a_client_is_replaced_after_a_fatal_error);
     tcase_add_test(t, test_a_partition_without_a_leader_is_unhealthy_while_another_works);
+    tcase_add_test(t, test_a_late_response_still_gives_the_end_of_a_partition);
     tcase_add_test(t, test_the_producer_of_dead_letters_is_replaced_after_a_fatal_error);
     tcase_add_test(t, test_an_authorization_error_clears_without_a_new_record);
     tcase_add_test(t, test_a_request_timeout_clears_without_a_new_record);
