@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -226,6 +227,59 @@ static int is_still_connected(lii_pg_link *link)
     return PQstatus(link->conn) == CONNECTION_OK;
 }
 
+/* Waits until something can be read or written. Returns 0 if the deadline has passed, or the host is cut off. The
+ * keeper goes on sending heartbeats meanwhile. */
+static int wait_for(lii_pg *q, lii_pg_link *link, int wants_write, uint64_t until_ms)
+{
+    enum { LOOK_MS = 250, LOOKS_PER_TTL = 4 * LII_PG_BEATS };
+    struct pollfd p = { PQsocket(link->conn), (short)(POLLIN | (wants_write ? POLLOUT : 0)), 0 };
+    int owes_heartbeats = link == &q->keep && lii_pg_is_keeper();
+    uint64_t began_ms = lii_pg_clock_ms();
+    uint64_t look_ms = LOOK_MS;
+    uint64_t now_ms;
+
+    if (owes_heartbeats && q->ttl_ms / LOOKS_PER_TTL < look_ms)
+        look_ms = q->ttl_ms / LOOKS_PER_TTL + 1;
+    while ((now_ms = lii_pg_clock_ms()) < until_ms) {
+        if (poll(&p, 1, (int)(until_ms - now_ms < look_ms ? until_ms - now_ms : look_ms)) != 0)
+            return 1;
+        if (is_cut_off(q, link) || lii_pg_stops_waiting(q, began_ms))
+            break;
+        if (owes_heartbeats)
+            lii_pg_pulse(q, now_ms - began_ms);
+    }
+    return 0;
+}
+
+/* Without this, a dead client's session keeps its locks for the two hours of the system's keepalive. A pooler would refuse
+ * the settings at the login, and its sessions are not ours, so a statement sets them only if the process IDs match.
+ * Returns 0 if there is no response. A server that refuses the statement is used as it is. */
+static int set_server_keepalive(lii_pg *q, lii_pg_link *link)
+{
+    uint64_t wait_ms = link->answer_ms; /* a pooler may have no free session */
+    uint64_t until_ms;
+    char pid[16];
+    const char *value = pid;
+
+    if (atomic_load(&q->is_direct) && q->dialing.timeout_ms < wait_ms)
+        wait_ms = q->dialing.timeout_ms;
+    until_ms = lii_pg_clock_ms() + wait_ms;
+    snprintf(pid, sizeof pid, "%d", PQbackendPID(link->conn));
+    if (!PQsendQueryParams(link->conn, q->sql[LII_PG_KEEPALIVE], 1, NULL, &value, NULL, NULL, 0))
+        return 0;
+    for (;;) {
+        PGresult *result;
+
+        while (PQisBusy(link->conn))
+            if (!wait_for(q, link, 0, until_ms) || !PQconsumeInput(link->conn))
+                return 0;
+        result = PQgetResult(link->conn);
+        if (!result)
+            return PQstatus(link->conn) == CONNECTION_OK;
+        PQclear(result);
+    }
+}
+
 li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
 {
     /* What stands before the URI is a default, what stands behind it always holds. */
@@ -253,8 +307,9 @@ li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
     link->generation = atomic_load(&q->generation);
     link->conn = lii_pg_dial(q, names, values);
     link->is_over_limit = is_connection_limit(PQerrorMessage(link->conn));
-    if (PQstatus(link->conn) == CONNECTION_OK) {
+    if (PQstatus(link->conn) == CONNECTION_OK)
         PQsetNoticeReceiver(link->conn, notice, link);
+    if (PQstatus(link->conn) == CONNECTION_OK && set_server_keepalive(q, link)) {
         if (link->n_opened > 0 && (link == &q->keep || link == &q->commit))
             atomic_store(&q->has_gap, 1);
         /* The idle connections have probably died with the keeper's, and each would wait for its own timeout. */
@@ -316,30 +371,6 @@ void lii_pg_clear(PGresult **results, size_t n)
         PQclear(results[--n]);
         results[n] = NULL;
     }
-}
-
-/* Waits until something can be read or written. Returns 0 if the deadline has passed, or the host is cut off. The
- * keeper goes on sending heartbeats meanwhile. */
-static int wait_for(lii_pg *q, lii_pg_link *link, int wants_write, uint64_t until_ms)
-{
-    enum { LOOK_MS = 250, LOOKS_PER_TTL = 4 * LII_PG_BEATS };
-    struct pollfd p = { PQsocket(link->conn), (short)(POLLIN | (wants_write ? POLLOUT : 0)), 0 };
-    int owes_heartbeats = link == &q->keep && lii_pg_is_keeper();
-    uint64_t began_ms = lii_pg_clock_ms();
-    uint64_t look_ms = LOOK_MS;
-    uint64_t now_ms;
-
-    if (owes_heartbeats && q->ttl_ms / LOOKS_PER_TTL < look_ms)
-        look_ms = q->ttl_ms / LOOKS_PER_TTL + 1;
-    while ((now_ms = lii_pg_clock_ms()) < until_ms) {
-        if (poll(&p, 1, (int)(until_ms - now_ms < look_ms ? until_ms - now_ms : look_ms)) != 0)
-            return 1;
-        if (is_cut_off(q, link) || lii_pg_stops_waiting(q, began_ms))
-            break;
-        if (owes_heartbeats)
-            lii_pg_pulse(q, now_ms - began_ms);
-    }
-    return 0;
 }
 
 /* Results up to the end of the transaction, without those of send_transaction's n_own statements.

@@ -72,6 +72,11 @@
 
 static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_SESSION] = "SELECT pg_backend_pid()::bigint",
+    /* The session with the process ID $1 ends 20 seconds after its client's last packet. The URI's options take precedence. */
+    [LII_PG_KEEPALIVE] =
+        "SELECT set_config(name, ours, false) FROM pg_settings JOIN (VALUES ('tcp_keepalives_idle', '5'), "
+        "('tcp_keepalives_interval', '5'), ('tcp_keepalives_count', '3'), ('tcp_user_timeout', '20000')) AS v (name, ours) "
+        "USING (name) WHERE pg_backend_pid() = $1::int AND source <> 'client'",
     [LII_PG_OPTIONS] = "SELECT " PLANS ", " LOCK_WAIT,
     /* a lease that is lost repeats an event, no more: it need not wait for the disk */
     [LII_PG_QUICKLY] = "SELECT " PLANS ", " LOCK_WAIT ", set_config('synchronous_commit', 'off', true)",

@@ -307,6 +307,42 @@ START_TEST(test_rel_4_statements_that_a_pooler_lost_are_sent_again)
 }
 END_TEST
 
+/* Returns the settings of TCP that a new connection has set for its session. The server shows no values for a Unix socket. */
+static const char *keepalive_settings(const char *rest)
+{
+    static char names[200];
+    const li_part *part = li_part_postgres();
+    lii_pg_link link = { .answer_ms = LII_PG_ANSWER_MS };
+    PGresult *result;
+    li_store store;
+
+    ck_assert_int_eq(li_part_open(&part, 1, pg_uri(&server, rest), LI_Z, NULL, NULL, &store, NULL), LI_OK);
+    ck_assert_int_eq(lii_pg_connect(store.self, &link, NULL), LI_OK);
+    result = PQexec(link.conn, "SELECT string_agg(name, ' ' ORDER BY name) FROM pg_settings "
+                               "WHERE name LIKE 'tcp%' AND source = 'session'");
+    ck_assert_int_eq(PQntuples(result), 1);
+    snprintf(names, sizeof names, "%s", PQgetvalue(result, 0, 0));
+    PQclear(result);
+    lii_pg_disconnect(&link);
+    store.ops->free(store.self);
+    return names;
+}
+
+START_TEST(test_each_session_gets_a_keepalive_unless_the_uri_has_its_own)
+{
+    ck_assert_str_eq(keepalive_settings(""),
+                     "tcp_keepalives_count tcp_keepalives_idle tcp_keepalives_interval tcp_user_timeout");
+    ck_assert_str_eq(keepalive_settings("&options=-ctcp_user_timeout%3D60000"),
+                     "tcp_keepalives_count tcp_keepalives_idle tcp_keepalives_interval");
+}
+END_TEST
+
+START_TEST(test_the_sessions_of_a_pooler_keep_their_keepalive)
+{
+    ck_assert_str_eq(keepalive_settings(""), "");
+}
+END_TEST
+
 /* A trigger of the database's owner may say anything: nothing of ours was prepared that could be lost. */
 START_TEST(test_rel_4_a_statement_that_fails_when_it_is_sent_whole_is_not_sent_again)
 {
@@ -574,6 +610,7 @@ Suite *suite_postgres(void)
     tcase_add_test(tcase, test_rel_18_names_and_keys_of_any_bytes_are_kept);
     tcase_add_test(tcase, test_rel_4_a_statement_that_fails_when_it_is_sent_whole_is_not_sent_again);
     tcase_add_test(tcase, test_inv_305_reserved_concurrency_is_one_number_for_all_hosts);
+    tcase_add_test(tcase, test_each_session_gets_a_keepalive_unless_the_uri_has_its_own);
     suite_add_tcase(suite, tcase);
     tcase_add_unchecked_fixture(two, begin_two, end);
     tcase_add_checked_fixture(two, use_one_seed, NULL);
@@ -593,6 +630,7 @@ Suite *suite_postgres(void)
     tcase_add_loop_test(pooled, test_postgres_queue_keeps_the_rules_for_jobs, 0, 2);
     tcase_add_test(pooled, test_rel_20_postgres_store_keeps_the_contract);
     tcase_add_test(pooled, test_rel_4_statements_that_a_pooler_lost_are_sent_again);
+    tcase_add_test(pooled, test_the_sessions_of_a_pooler_keep_their_keepalive);
     suite_add_tcase(suite, pooled);
     return suite;
 }
