@@ -242,6 +242,8 @@ static li_status set_up_writer(lii_sq *q, int has_log, li_error *err)
     sqlite3_extended_result_codes(q->db.writer, 1);
     sqlite3_busy_timeout(q->db.writer, LII_SQ_BUSY_MS);
     sqlite3_db_config(q->db.writer, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, has_log, NULL);
+    /* Apple's SQLite begins in defensive mode, which ignores the numbers that tie.c writes. */
+    sqlite3_db_config(q->db.writer, SQLITE_DBCONFIG_DEFENSIVE, 0, NULL);
     if (lii_sq_run(q->db.writer, "PRAGMA cache_spill = OFF; PRAGMA temp_store = MEMORY; "
                                  "PRAGMA secure_delete = OFF; PRAGMA mmap_size = 0; PRAGMA trusted_schema = OFF; " LII_SQ_FULL_FSYNC) != LI_OK)
         return lii_sq_error(q, q->db.writer, "opening it", err);

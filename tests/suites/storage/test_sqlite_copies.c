@@ -173,12 +173,22 @@ START_TEST(test_rel_20_a_backup_over_the_file_brings_its_own_events)
 }
 END_TEST
 
+static int make_defensive(sqlite3 *db, char **error, const sqlite3_api_routines *api)
+{
+    (void)error;
+    (void)api;
+    return sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
+}
+
+/* In the second run, each connection begins in defensive mode, as with Apple's SQLite. */
 START_TEST(test_rel_23_a_copy_without_its_log_is_refused_and_says_so)
 {
     li_sqlite_report r = LI_SQLITE_REPORT_INIT;
     li_error err = LI_ERROR_INIT;
     li_queue q;
 
+    if (_i == 1)
+        sqlite3_auto_extension((void (*)(void))make_defensive);
     make_killed(1, 50);
     copy_file(file_of(1, ""), file_of(2, ""));
     ck_assert_int_eq(open_path(file_of(2, ""), &q, &err), LI_E_CORRUPT);
@@ -193,6 +203,7 @@ START_TEST(test_rel_23_a_copy_without_its_log_is_refused_and_says_so)
     ck_assert_int_eq(li_sqlite_check(file_of(2, ""), LI_Z, &r, NULL, NULL, &err), LI_OK);
     ck_assert_uint_eq(r.events, 50);
     ck_assert_int_eq(count_file(2), 50);
+    sqlite3_reset_auto_extension();
 }
 END_TEST
 
@@ -226,7 +237,7 @@ Suite *suite_sqlite_copies(void)
     tcase_add_test(tcase, test_rel_20_a_new_file_is_new_whatever_lies_beside_it);
     tcase_add_test(tcase, test_rel_20_a_backup_over_the_file_brings_its_own_events);
     tcase_add_test(tcase, test_rel_20_a_file_that_another_program_has_recovered_opens);
-    tcase_add_test(tcase, test_rel_23_a_copy_without_its_log_is_refused_and_says_so);
+    tcase_add_loop_test(tcase, test_rel_23_a_copy_without_its_log_is_refused_and_says_so, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }
