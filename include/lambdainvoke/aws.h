@@ -21,8 +21,9 @@
  * children of an ended shard is retried with backoff. A shard is polled once per second when the mapping has caught up,
  * and at most five times per second when it is behind. These are real seconds, even if the engine has a virtual clock.
  * The rates apply to each mapping, whereas Kinesis allows five calls per second for all readers of a shard together.
- * Throttled calls are retried with backoff. The depth of an SQS queue is requested at most every 15 seconds, and not
- * while the queue stays empty.
+ * Throttled calls are retried with backoff. They and the failed entries of an SQS batch fail the health check after
+ * 45 seconds without a success. The depth of an SQS queue is requested at most every 15 seconds, and not while the
+ * queue stays empty.
  *
  * A mapping at LATEST remembers when it started, and resumes from that time if its first list is delayed, if its
  * iterator expires before the first record, or if it is updated or restored before it has a checkpoint.

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/crc.h"
+#include "base/owed.h"
 #include "base/utf8.h"
 
 /* Each code has a space on both sides. */
@@ -181,6 +182,15 @@ li_status lii_aws_judge_entry(lii_aws_request *r, lii_json_value entry)
     return of_code(r->code, LI_E_IO);
 }
 
+/* AWS counts throttling as the sender's fault. */
+int lii_aws_is_entry_final(lii_json_value entry)
+{
+    char code[LII_AWS_CODE];
+
+    copy_member(entry, "Code", "ErrorCode", code, sizeof code);
+    return lii_json_get(entry, "SenderFault", LI_Z).type == LII_JSON_TRUE && of_code(code, LI_E_IO) != LI_E_THROTTLED;
+}
+
 /* ---- reporting */
 
 static int lacks_permission(const lii_aws_request *r)
@@ -263,13 +273,16 @@ static const char *reason_of(const lii_aws_request *r, li_status status)
     case LI_E_IO:
     case LI_E_TIMEOUT:
         return "the service is unavailable";
+    case LI_E_THROTTLED:
+        return "the service throttles the requests";
     default:
         return li_status_name(status);
     }
 }
 
-void lii_aws_tell(const li_source_host *host, lii_aws_health *health, uint32_t *last, const lii_aws_request *r,
-                  li_status status)
+/* Tells the mapping at once, unless it knows already. *last is the key of this kind of call. */
+static void show_outcome(const li_source_host *host, lii_aws_health *health, uint32_t *last, const lii_aws_request *r,
+                         li_status status)
 {
     uint32_t key = 0;
     uint32_t before = *last;
@@ -278,7 +291,7 @@ void lii_aws_tell(const li_source_host *host, lii_aws_health *health, uint32_t *
 
     if (status != LI_OK)
         key = lii_aws_failure_key(r, status);
-    if (!host || !host->state || status == LI_E_CANCELLED)
+    if (!host || !host->state)
         return;
     *last = key;
     if (key != 0 && before == 0)
@@ -295,4 +308,37 @@ void lii_aws_tell(const li_source_host *host, lii_aws_health *health, uint32_t *
         snprintf(text, sizeof text, "PROBLEM: %s%s", is_connection ? "Connection error. " : "", failure);
         host->state(host->host, status, reason_of(r, status), text);
     }
+}
+
+/* Returns 1 if the calls have failed for too long. A pause that is longer than any backoff means that nothing was owed
+ * meanwhile. */
+static int note_outcome(lii_aws_failure *last, li_status status)
+{
+    enum { LIMIT_MS = LII_OWED_LIMIT_S * 1000, PAUSE_MS = 2 * LIMIT_MS };
+    uint64_t now_ms = lii_aws_now_ms();
+
+    if (status == LI_OK) {
+        last->first_ms = last->last_ms = 0;
+        return 0;
+    }
+    if (last->first_ms == 0 || now_ms - last->last_ms > PAUSE_MS)
+        last->first_ms = now_ms;
+    last->last_ms = now_ms;
+    return now_ms - last->first_ms > LIMIT_MS;
+}
+
+void lii_aws_tell(const li_source_host *host, lii_aws_health *health, lii_aws_failure *last, const lii_aws_request *r,
+                  li_status status)
+{
+    if (status == LI_E_CANCELLED)
+        return;
+    if (note_outcome(last, status) || status != LI_E_THROTTLED)
+        show_outcome(host, health, &last->key, r, status);
+}
+
+void lii_aws_tell_entries(const li_source_host *host, lii_aws_health *health, lii_aws_failure *last,
+                          const lii_aws_request *r, li_status status)
+{
+    if (note_outcome(last, status))
+        show_outcome(host, health, &last->key, r, status);
 }

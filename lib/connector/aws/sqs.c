@@ -557,6 +557,8 @@ static li_status sqs_fetch(void *self, const li_source_lane *lane, uint64_t wait
     s->pace.is_hungry = !all;
     lii_sqs_hasten_deletes_locked(s);
     status = all ? LI_OK : s->trouble;
+    if (status == LI_E_THROTTLED) /* the mapping backs off, and lii_aws_tell decides about its health */
+        status = LI_E_BUSY;
     s->trouble = LI_OK;
     for (; all && fetch->n < fetch->max && all->n_given < all->n; all->n_given++)
         give_item(s, &fetch->items[fetch->n++], &all->messages[all->n_given]);
@@ -570,7 +572,7 @@ static li_status sqs_fetch(void *self, const li_source_lane *lane, uint64_t wait
                 s->last = &s->first;
             release_reception(s, all);
         }
-        if (s->consumer && s->failure == 0)
+        if (s->consumer && s->failure.first_ms == 0)
             poll_locked(s, fetch->max, fetch->wanted > fetch->n ? fetch->wanted - fetch->n : 0);
     } else if (status == LI_OK && fetch->max > 0) {
         if (!s->is_known && !s->is_asking) {

@@ -62,9 +62,9 @@ typedef struct lii_sqs_sending {
 /* Those of a kind that wait. Source's lock. */
 typedef struct lii_sqs_changes {
     lii_sqs_change *first, **last;
-    size_t n, n_called; /* requests that are about to take ten of them each */
-    int32_t is_done;    /* 1: they are deleted; 0: visible again */
-    uint32_t failure;   /* for lii_aws_tell */
+    size_t n, n_called;      /* requests that are about to take ten of them each */
+    int32_t is_done;         /* 1: they are deleted; 0: visible again */
+    lii_aws_failure failure; /* for lii_aws_tell */
     /* client's clock; the credentials lack the permission, so none is sent before. 0: they never did */
     uint64_t denied_until_ms;
     lii_sqs_sending *lingering; /* the request that waits for its tenth entry, or NULL */
@@ -104,7 +104,7 @@ typedef struct lii_sqs_source {
     size_t message_size;     /* the average in the last response */
     li_status trouble;       /* for the next fetch */
     lii_aws_health health;
-    uint32_t failure;            /* of setup and receives, for lii_aws_tell */
+    lii_aws_failure failure;     /* of setup and receives, for lii_aws_tell */
     uint64_t visibility_ms;      /* the visibility timeout of the queue */
     uint64_t override_ms;        /* the one that receives ask for instead; 0: none (ESM-82) */
     int64_t may_extend;          /* SQS has accepted a ChangeMessageVisibility, and has not denied one since */

@@ -104,7 +104,7 @@ static int is_in(lii_json_value list, const char *id, lii_json_value *entry)
     return 0;
 }
 
-/* An entry is done with when the answer says so, or that it can never be. */
+/* Whether the entry has succeeded, or never can. */
 static int is_settled(lii_json_value answer, int n)
 {
     lii_json_value entry;
@@ -112,8 +112,7 @@ static int is_settled(lii_json_value answer, int n)
 
     snprintf(id, sizeof id, "%d", n);
     return is_in(lii_json_get(answer, "Successful", LI_Z), id, &entry) ||
-           (is_in(lii_json_get(answer, "Failed", LI_Z), id, &entry) &&
-            lii_json_get(entry, "SenderFault", LI_Z).type == LII_JSON_TRUE);
+           (is_in(lii_json_get(answer, "Failed", LI_Z), id, &entry) && lii_aws_is_entry_final(entry));
 }
 
 static void call_locked(lii_sqs_sending *x, uint64_t delay_ms)
@@ -156,7 +155,7 @@ static void call_more_locked(lii_sqs_changes *all)
     }
 }
 
-/* An extension fails if it crosses the deletion of its message, or exceeds SQS's 12 hours. The queue is healthy then. */
+/* Logs an entry that is not retried, unless the request had only optional extensions. */
 static void warn_about_entry_locked(const lii_sqs_sending *x)
 {
     const lii_sqs_change *needed = x->sent;
@@ -170,27 +169,49 @@ static void warn_about_entry_locked(const lii_sqs_sending *x)
     lii_host_report(x->source->host, LI_SOURCE_WARNING, x->source->name, 1, text);
 }
 
-/* Reports the failure of the request or of its first failed entry.
+static int has_entry(lii_json_value answer, const char *list, lii_json_value *first)
+{
+    size_t at = 0;
+
+    return lii_json_next(lii_json_get(answer, list, LI_Z), &at, NULL, first);
+}
+
+/* Returns the status of the first failed entry, or LI_OK if the queue works anyway. That includes a consumer's extension
+ * which crosses the deletion of its message, or exceeds SQS's 12 hours. */
+static li_status judge_entries_locked(lii_sqs_sending *x, lii_json_value answer)
+{
+    lii_json_value entry;
+    li_status status;
+
+    if (!has_entry(answer, "Failed", &entry))
+        return LI_OK;
+    status = lii_aws_judge_entry(&x->request, entry);
+    if (status == LI_E_DENIED)
+        return status;
+    if (lii_aws_is_entry_final(entry)) {
+        warn_about_entry_locked(x);
+        status = x->source->consumer && !x->all->is_done ? LI_OK : LI_E_INVALID;
+    }
+    return has_entry(answer, "Successful", &entry) ? LI_OK : status;
+}
+
+/* Reports the outcome of the request and its entries.
  * Messages are rarely made visible again, so a successful deletion also ends a failure of that call once nothing is
  * left to retry. */
 static void tell_locked(lii_sqs_sending *x, lii_json_value answer)
 {
     lii_sqs_source *s = x->source;
+    int has_entries = answer.type == LII_JSON_OBJECT;
     li_status status = x->request.status;
-    lii_json_value entry;
-    size_t at = 0;
 
-    if (status == LI_OK && answer.type != LII_JSON_OBJECT)
-        status = LI_E_JSON;
-    else if (status == LI_OK && lii_json_next(lii_json_get(answer, "Failed", LI_Z), &at, NULL, &entry))
-        status = lii_aws_judge_entry(&x->request, entry) == LI_E_DENIED ? LI_E_DENIED : LI_E_INVALID;
-    if (!x->all->is_done && answer.type == LII_JSON_OBJECT)
+    if (status == LI_OK)
+        status = has_entries ? judge_entries_locked(x, answer) : LI_E_JSON;
+    if (!x->all->is_done && has_entries)
         s->may_extend = status != LI_E_DENIED;
-    if (s->consumer && status == LI_E_INVALID && !x->all->is_done) {
-        warn_about_entry_locked(x);
-        status = LI_OK;
-    }
-    lii_aws_tell(s->host, &s->health, &x->all->failure, &x->request, status);
+    if (has_entries && status != LI_OK && status != LI_E_DENIED)
+        lii_aws_tell_entries(s->host, &s->health, &x->all->failure, &x->request, status);
+    else
+        lii_aws_tell(s->host, &s->health, &x->all->failure, &x->request, status);
     if (status == LI_OK && s->returns.n == 0)
         lii_aws_tell(s->host, &s->health, &s->returns.failure, &x->request, LI_OK);
 }

@@ -95,7 +95,7 @@ static void request_locked(lii_sqs_source *s, uint64_t now_ms)
 static int64_t depth_locked(lii_sqs_source *s)
 {
     uint64_t now_ms = lii_aws_now_ms();
-    int is_polled = !s->is_stopped && s->failure == 0 && now_ms < s->depth.polled_ms + STALE_MS;
+    int is_polled = !s->is_stopped && s->failure.first_ms == 0 && now_ms < s->depth.polled_ms + STALE_MS;
     int may_have_filled = s->depth.has_received || s->depth.is_asking;
 
     if (s->depth.n < 0)

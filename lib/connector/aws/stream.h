@@ -79,9 +79,9 @@ typedef struct lii_aws_shard {
     int32_t is_at_retention; /* its last page began with a record that was about to expire */
     uint64_t lag_until_ms;   /* client's clock: behind_ms is recent until then; 0: the service gave none */
     lii_shard_presence presence;
-    uint32_t refusals; /* throttled requests and lost iterators since the last successful GetRecords */
-    uint32_t failure;  /* for lii_aws_tell */
-    li_status trouble; /* for the next fetch */
+    uint32_t refusals;       /* throttled requests and lost iterators since the last successful GetRecords */
+    lii_aws_failure failure; /* for lii_aws_tell */
+    li_status trouble;       /* for the next fetch */
     uint64_t behind_ms, seen_ms, next_ms; /* next_ms: client's clock; not asked before */
     lii_shards_answer *first, **last;
 } lii_aws_shard;
@@ -131,7 +131,8 @@ struct lii_shard_source {
     uint64_t latest_ms;            /* the Unix time that LATEST stands for */
     li_status trouble;             /* of the last list */
     lii_aws_health health;
-    uint32_t failure, summary_failure; /* keys of the last failures */
+    lii_aws_failure failure;  /* of the list */
+    uint32_t summary_failure; /* the key of the last one */
     lii_aws_request listing;
     lii_buf page; /* where the list goes on */
     lii_aws_shard *first, **last;

@@ -443,7 +443,7 @@ START_TEST(test_esm_20_a_queue_that_is_gone_is_told_by_the_name_of_the_error)
 {
     lii_aws_request gone = { .code = "QueueDoesNotExist" };
     lii_aws_health health = { 0, 0 };
-    uint32_t last = 0;
+    lii_aws_failure last = { 0 };
     char text[100] = "";
     li_source_host host = { .size = sizeof host, .host = text, .state = keep_text };
 

@@ -25,6 +25,7 @@ enum { SPEED = 200 };
 #define SHARDS(...) "{\"Shards\":[" #__VA_ARGS__ "],\"StreamDescription\":{\"Shards\":[" #__VA_ARGS__ "]}}"
 #define RECORD(n) "{\"PartitionKey\":\"k\",\"SequenceNumber\":\"" #n "\",\"Data\":\"eA==\",\"dynamodb\":{\"SequenceNumber\":\"" #n "\"}}"
 #define PAGE(records) "{\"Records\":[" records "],\"NextShardIterator\":\"i\"}"
+#define FAILED(fault, code) "{\"Failed\":[{\"Id\":\"0\",\"SenderFault\":" fault ",\"Code\":\"" code "\",\"Message\":\"No\"}]}"
 #define MESSAGE J({"Messages":[{"MessageId":"m","ReceiptHandle":"r","Body":"b"}]})
 
 static const struct {
@@ -237,7 +238,7 @@ START_TEST(test_esm_272_a_list_that_fails_or_lags_is_retried_with_backoff)
     map_stream(streams[_i % 2].arn);
     UNTIL(f.runs == 2);
     ck_assert(least_ms_between(list, 5, 6) >= 3900);
-    ck_assert_int_eq(count_logged("failed (HTTP"), _i / 2 < 2);
+    ck_assert_int_eq(count_logged("failed (HTTP"), faults[_i / 2].status == 500);
     ck_assert(shows("\"result\":\"OK\""));
 }
 END_TEST
@@ -714,9 +715,12 @@ static const struct {
       "ReceiveMessage failed (HTTP 403): AccessDenied: No" },
     { ORDERS, "DeleteMessageBatch", 403, ERROR("AccessDenied", "No"),
       "DeleteMessageBatch failed (HTTP 403): AccessDenied: No" },
-    { ORDERS, "DeleteMessageBatch", 200,
-      J({ "Failed" : [ { "Id" : "0", "SenderFault" : true, "Code" : "ReceiptHandleIsInvalid", "Message" : "Old" } ] }),
-      "DeleteMessageBatch failed: ReceiptHandleIsInvalid: Old" },
+    { ORDERS, "ReceiveMessage", 400, ERROR("RequestThrottled", "Slow down"),
+      "ReceiveMessage failed (HTTP 400): RequestThrottled: Slow down" },
+    { ORDERS, "DeleteMessageBatch", 200, FAILED("true", "RequestThrottled"),
+      "DeleteMessageBatch failed: RequestThrottled: No" },
+    { ORDERS, "DeleteMessageBatch", 200, FAILED("false", "InternalError"),
+      "DeleteMessageBatch failed: InternalError: No" },
     { ORDERS ".fifo", "ChangeMessageVisibilityBatch", 500, ERROR("InternalError", "No"),
       "ChangeMessageVisibilityBatch failed (HTTP 500): InternalError: No" },
 };
@@ -739,10 +743,43 @@ START_TEST(test_esm_20_the_service_s_code_and_message_are_logged_once_and_shown_
         step();
         atomic_store(&fake.is_let, 1);
     }
-    UNTIL(count_logged(errors[_i].text) > 0 && asked(errors[_i].action, "") >= (errors[_i].status == 200 ? 1 : 4));
+    UNTIL(count_logged(errors[_i].text) > 0 && asked(errors[_i].action, "") >= 4);
     ck_assert_msg(shows(errors[_i].text) && shows("\"result\":\"PROBLEM: "), "%s", f.result);
     ck_assert_int_eq(count_logged(errors[_i].text), 1);
     ck_assert_int_eq(count_logged("x-amz-security-token"), 0);
+}
+END_TEST
+
+static const struct {
+    const char *action;
+    int status;
+    const char *body;
+    int n_deletions, n_warnings;
+} hiccups[] = {
+    { "ReceiveMessage", 400, ERROR("RequestThrottled", "No"), 1, 0 },
+    { "DeleteMessageBatch", 400, ERROR("RequestThrottled", "No"), 2, 0 },
+    { "DeleteMessageBatch", 200, FAILED("true", "RequestThrottled"), 2, 0 },
+    { "DeleteMessageBatch", 200, FAILED("false", "InternalError"), 2, 0 },
+    { "DeleteMessageBatch", 200, FAILED("true", "ReceiptHandleIsInvalid"), 1, 1 },
+};
+
+static int is_healthy_after_deletions(int n)
+{
+    li_error err = LI_ERROR_INIT;
+
+    ck_assert_msg(li_engine_check_backends(engine, &err) == LI_OK, "%s", err.text);
+    return asked("DeleteMessageBatch", "") >= n;
+}
+
+START_TEST(test_one_throttled_request_or_failed_entry_is_no_outage)
+{
+    once(hiccups[_i].action, hiccups[_i].status, hiccups[_i].body);
+    once("ReceiveMessage", 200, MESSAGE);
+    always("DeleteMessageBatch", 200, J({ "Successful" : [ { "Id" : "0" } ] }));
+    map(ORDERS, 0, NULL);
+    UNTIL(count_logged(": No") >= hiccups[_i].n_warnings && is_healthy_after_deletions(hiccups[_i].n_deletions));
+    ck_assert_msg(count_logged(": No") == hiccups[_i].n_warnings, "%s", f.log);
+    ck_assert_int_eq(f.runs, 1);
 }
 END_TEST
 
@@ -937,6 +974,8 @@ Suite *suite_aws_faults(void)
     tcase_add_loop_test(c, test_members_that_the_service_models_call_optional_may_be_missing, 0, 5);
     tcase_add_loop_test(c, test_esm_20_the_service_s_code_and_message_are_logged_once_and_shown_by_the_mapping, 0,
                         sizeof errors / sizeof errors[0]);
+    tcase_add_loop_test(c, test_one_throttled_request_or_failed_entry_is_no_outage, 0,
+                        sizeof hiccups / sizeof hiccups[0]);
     tcase_add_test(c, test_esm_20_a_new_cause_is_logged_and_recovery_clears_the_result);
     tcase_add_test(c, test_esm_20_another_message_with_the_same_code_is_a_new_cause_but_another_time_is_not);
     tcase_add_loop_test(c, test_esm_205_a_destination_s_code_and_message_are_logged_and_shown_by_the_mapping, 0, 3);
