@@ -121,12 +121,13 @@ static li_slice find_queue_argument(const lii_rabbit *r, const char *name)
 }
 
 /* It must not add the arguments, because the broker refuses a declaration that differs from an existing queue. */
-static void check_dead_letter_exchange(const lii_rabbit *r)
+void lii_rabbit_check_dead_letter_exchange(lii_rabbit *r)
 {
     int is_quorum = lii_slice_is(find_queue_argument(r, "x-queue-type"), "quorum");
 
-    if (!is_quorum || find_queue_argument(r, "x-dead-letter-exchange").ptr)
+    if (r->declaration.has_warned || !is_quorum || find_queue_argument(r, "x-dead-letter-exchange").ptr)
         return;
+    r->declaration.has_warned = 1;
     lii_broker_report(
         &r->broker, LI_SOURCE_WARNING,
         "the quorum queue is declared without x-dead-letter-exchange, so crashes and restarts can make the broker drop messages; add that argument for a new queue. An existing queue needs a policy instead, which the consumer cannot see");
@@ -136,11 +137,7 @@ int lii_rabbit_declare(lii_rabbit *r)
 {
     if (r->declaration.dead_letters[0] && !declare_dead_letters(r))
         return 0;
-    if (!declare_source(r, request_and_wait))
-        return 0;
-    if (r->n_subscriptions == 0)
-        check_dead_letter_exchange(r);
-    return 1;
+    return declare_source(r, request_and_wait);
 }
 
 void lii_rabbit_declare_again(lii_rabbit *r)

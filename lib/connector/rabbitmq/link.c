@@ -254,6 +254,7 @@ void lii_rabbit_connected(lii_rabbit *r)
     if (r->status == LI_OK) {
         r->needs_probe = 0;
         lii_broker_opened(&r->broker);
+        lii_rabbit_check_dead_letter_exchange(r);
         if (r->is_probe)
             lii_rabbit_close(r);
         else

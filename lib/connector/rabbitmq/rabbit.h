@@ -76,6 +76,7 @@ typedef struct lii_rabbit_declaration {
     lii_rabbit_binding *bindings;
     size_t n_bindings;
     char dead_letters[256]; /* a queue to declare if it is missing, or "" */
+    int32_t has_warned;     /* of a quorum queue without a dead-letter exchange */
 } lii_rabbit_declaration;
 
 typedef struct lii_rabbit {
@@ -174,6 +175,7 @@ li_status lii_rabbit_declaration_read(lii_rabbit *r, const li_consume_options *o
 /* ---- declare.c */
 int lii_rabbit_declare(lii_rabbit *r);        /* blocks, and fails like lii_rabbit_log_in */
 void lii_rabbit_declare_again(lii_rabbit *r); /* with io_lock; does not wait. A refusal loses the connection */
+void lii_rabbit_check_dead_letter_exchange(lii_rabbit *r); /* warns at most once */
 
 /* ---- publisher.c. link is an unopened source of the dead-letter queue. It is taken, also after LI_E_NOMEM. */
 li_status lii_rabbit_publisher_new(lii_rabbit *link, li_destination *destination);

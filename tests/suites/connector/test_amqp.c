@@ -1322,6 +1322,26 @@ START_TEST(test_the_prefetch_covers_the_batches_unless_they_are_too_large)
 }
 END_TEST
 
+START_TEST(test_a_quorum_queue_without_a_dead_letter_exchange_gets_one_warning)
+{
+    static const char *const arguments[] = { "{\"x-queue-type\": \"quorum\"}",
+                                             "{\"x-queue-type\": \"quorum\", \"x-dead-letter-exchange\": \"\"}",
+                                             "{\"x-queue-type\": \"classic\"}", NULL };
+
+    consumer_options.flags = LI_CONSUME_DECLARE;
+    consumer_options.queue_arguments = arguments[_i];
+    open_consumer(NULL, 0);
+    for (int n_connections = 0; n_connections < 2; n_connections++) {
+        alone.h.text[0] = 0;
+        fetch_one(&alone.fetch, alone.items);
+        finish_fetch(&alone.fetch, LI_SETTLE_DONE);
+        ck_assert_int_eq(strstr(alone.h.text, "without x-dead-letter-exchange") != NULL, _i == 0 && n_connections == 0);
+        lii_rabbit_close(alone.source->self);
+    }
+    close_alone();
+}
+END_TEST
+
 START_TEST(test_wrong_declarations_are_refused)
 {
     static char too_long[257];
@@ -1419,6 +1439,7 @@ Suite *suite_amqp(void)
     tcase_add_test(t, test_an_explicit_prefetch_is_exact_and_ends_the_wait_of_a_batch);
     tcase_add_test(t, test_in_order_keeps_the_order_through_a_pause);
     tcase_add_test(t, test_the_prefetch_covers_the_batches_unless_they_are_too_large);
+    tcase_add_loop_test(t, test_a_quorum_queue_without_a_dead_letter_exchange_gets_one_warning, 0, 4);
     tcase_add_test(t, test_wrong_declarations_are_refused);
     suite_add_tcase(s, t);
     return s;
