@@ -382,9 +382,7 @@ void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
     requeue_returned(r);
     if (r->is_canceled) {
         r->is_canceled = 0;
-        pthread_mutex_lock(&r->io_lock);
         lii_rabbit_declare_again(r);
-        pthread_mutex_unlock(&r->io_lock);
         r->subscription = subscribe(r, r->subscription.prefetch);
         return;
     }

@@ -55,7 +55,7 @@ static int request_and_wait(lii_rabbit *r, amqp_method_number_t id, void *method
 
 static int request_only(lii_rabbit *r, amqp_method_number_t id, void *method)
 {
-    lii_rabbit_check(r, amqp_send_method(r->connection, LII_RABBIT_CHANNEL, id, method));
+    lii_rabbit_send(r, LII_RABBIT_CHANNEL, id, method);
     return r->broker.state == LII_BROKER_OPEN;
 }
 

@@ -173,8 +173,8 @@ int lii_rabbit_shrink_prefetch(lii_rabbit *r); /* returns 1 if a new connection 
 li_status lii_rabbit_declaration_read(lii_rabbit *r, const li_consume_options *options, li_error *err);
 
 /* ---- declare.c */
-int lii_rabbit_declare(lii_rabbit *r);        /* blocks, and fails like lii_rabbit_log_in */
-void lii_rabbit_declare_again(lii_rabbit *r); /* with io_lock; does not wait. A refusal loses the connection */
+int lii_rabbit_declare(lii_rabbit *r);                     /* blocks, and fails like lii_rabbit_log_in */
+void lii_rabbit_declare_again(lii_rabbit *r);              /* does not wait; a refusal loses the connection */
 void lii_rabbit_check_dead_letter_exchange(lii_rabbit *r); /* warns at most once */
 
 /* ---- publisher.c. link is an unopened source of the dead-letter queue. It is taken, also after LI_E_NOMEM. */
