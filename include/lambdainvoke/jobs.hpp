@@ -17,7 +17,7 @@ struct sender;
 
 } // namespace internal
 
-/* For event_config::retries, engine::limit and event_config::max_age. */
+/* For event_config::retries, consume_options::attempts, engine::limit and event_config::max_age. */
 inline constexpr int64_t unlimited = LI_UNLIMITED;
 inline constexpr std::chrono::seconds unlimited_age{ LI_UNLIMITED };
 

@@ -2,7 +2,8 @@
  * IAM authentication through the OAUTHBEARER callback.
  *
  * If a broker is unreachable, librdkafka takes up to session.timeout.ms to close a consumer, and has no call that
- * shortens this. Nor can a lookup be canceled. A detached thread therefore destroys each consumer, and the caller waits for it only briefly. */
+ * shortens this. Nor can a lookup be canceled. A detached thread therefore destroys each consumer, and the caller waits
+ * for it only briefly. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -231,8 +232,7 @@ typedef struct closing {
     rd_kafka_queue_t *news, *commits, *records;
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    uint64_t
-        lookups_end_ns; /* while only lookups hold the thread up, the caller waits until then; otherwise UINT64_MAX */
+    uint64_t lookups_end_ns; /* the caller's deadline while the thread waits for lookups; otherwise UINT64_MAX */
     int is_closed, is_abandoned;
 } closing;
 
