@@ -121,8 +121,8 @@ li_status lii_shards_lanes(void *self, li_source_lane *lanes, size_t max, size_t
     pthread_mutex_lock(&s->lock);
     if (s->is_listed)
         status = LI_OK;
-    else if (s->is_listing || s->trouble == LI_OK)
-        status = LI_E_BUSY;
+    else if (s->is_listing || s->trouble == LI_OK || s->trouble == LI_E_THROTTLED)
+        status = LI_E_BUSY; /* lii_aws_tell reports throttling that lasts */
     else
         status = s->trouble;
     if (!s->is_listed)

@@ -699,6 +699,8 @@ static const struct {
       "LimitExceededException: Rate exceeded" },
     { CLICKS, "GetShardIterator", 400, ERROR("InvalidSignatureException", "Signature expired\\nx-amz-security-token:x"),
       "InvalidSignatureException: Signature expired" },
+    { CLICKS, "ListShards", 400, ERROR("LimitExceededException", "Rate exceeded"),
+      "ListShards failed (HTTP 400): LimitExceededException: Rate exceeded" },
     { CLICKS, "GetRecords", 400, ERROR("KMSNotFoundException", "No key"),
       "GetRecords failed (HTTP 400): KMSNotFoundException: No key" },
     { CLICKS, "GetRecords", 400, ERROR("ProvisionedThroughputExceededException", "Rate exceeded"),
@@ -763,11 +765,16 @@ static const struct {
     { "DeleteMessageBatch", 200, FAILED("true", "ReceiptHandleIsInvalid"), 1, 1 },
 };
 
-static int is_healthy_after_deletions(int n)
+static void check_healthy(void)
 {
     li_error err = LI_ERROR_INIT;
 
     ck_assert_msg(li_engine_check_backends(engine, &err) == LI_OK, "%s", err.text);
+}
+
+static int is_healthy_after_deletions(int n)
+{
+    check_healthy();
     return asked("DeleteMessageBatch", "") >= n;
 }
 
@@ -780,6 +787,23 @@ START_TEST(test_one_throttled_request_or_failed_entry_is_no_outage)
     UNTIL(count_logged(": No") >= hiccups[_i].n_warnings && is_healthy_after_deletions(hiccups[_i].n_deletions));
     ck_assert_msg(count_logged(": No") == hiccups[_i].n_warnings, "%s", f.log);
     ck_assert_int_eq(f.runs, 1);
+}
+END_TEST
+
+static int is_healthy_after_runs(int n)
+{
+    check_healthy();
+    return f.runs >= n;
+}
+
+START_TEST(test_one_throttled_list_of_shards_at_the_start_is_no_outage)
+{
+    once(streams[_i].list, 400, ERROR("LimitExceededException", "Rate exceeded"));
+    always(streams[_i].list, 200, SHARDS({ "ShardId" : "a" }));
+    once("GetRecords", 200, PAGE(RECORD(1)));
+    map_stream(streams[_i].arn);
+    UNTIL(is_healthy_after_runs(1));
+    ck_assert_msg(count_logged("no free concurrency") == 0, "%s", f.log);
 }
 END_TEST
 
@@ -976,6 +1000,7 @@ Suite *suite_aws_faults(void)
                         sizeof errors / sizeof errors[0]);
     tcase_add_loop_test(c, test_one_throttled_request_or_failed_entry_is_no_outage, 0,
                         sizeof hiccups / sizeof hiccups[0]);
+    tcase_add_loop_test(c, test_one_throttled_list_of_shards_at_the_start_is_no_outage, 0, 2);
     tcase_add_test(c, test_esm_20_a_new_cause_is_logged_and_recovery_clears_the_result);
     tcase_add_test(c, test_esm_20_another_message_with_the_same_code_is_a_new_cause_but_another_time_is_not);
     tcase_add_loop_test(c, test_esm_205_a_destination_s_code_and_message_are_logged_and_shown_by_the_mapping, 0, 3);
