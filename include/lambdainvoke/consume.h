@@ -84,7 +84,7 @@ typedef struct li_consume_options {
     /* Other brokers refuse these options of RabbitMQ. A local source ignores them, so that a test can pass them. */
     const li_consume_binding *bindings;
     size_t n_bindings;
-    const char *queue_arguments; /* with LI_CONSUME_DECLARE: a JSON object, such as {"x-queue-type":"quorum"} */
+    const char *queue_arguments; /* with LI_CONSUME_DECLARE: a JSON object, such as {"x-max-length":100000} */
     uint32_t queue_flags;        /* with LI_CONSUME_DECLARE: LI_DECLARE_* */
     uint32_t prefetch;           /* unacknowledged messages, up to 65,535 (default: it follows the handler's speed) */
 } li_consume_options;
