@@ -234,6 +234,14 @@ static void post_revocation(const lii_kafka *k, const lii_kafka_lane *lane, uint
         k->host->post_event(k->host->host, LI_SOURCE_REVOKE, &of, deadline_ms);
 }
 
+/* A silent cluster lets the session expire before the lane is overdue, which must not postpone the health check. */
+static void lose_lane(lii_kafka *k, lii_kafka_lane *lane)
+{
+    if (k->rejoin_owed.deadline_ns == 0)
+        k->rejoin_owed = lane->owed;
+    lii_kafka_buffer_clear(k, lane);
+}
+
 static void revoke(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions)
 {
     int is_lost = rd_kafka_assignment_lost(k->client);
@@ -249,7 +257,7 @@ static void revoke(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitio
         if (!lane)
             continue;
         if (is_lost)
-            lii_kafka_buffer_clear(k, lane);
+            lose_lane(k, lane);
         lane->until_ms = until_ms;
         post_revocation(k, lane, is_lost ? 0 : until_ms);
     }
@@ -477,6 +485,7 @@ li_status lii_kafka_join(lii_kafka *k)
     k->unconfirmed_ms = 0;
     k->will_rejoin = 0;
     k->unsettled_ms = 0;
+    lii_owed_clear(&k->rejoin_owed);
     lii_kafka_set_joining(k->consumer, 1);
     rd_kafka_queue_cb_event_enable(k->buffer.queue, on_records, k);
     rd_kafka_queue_cb_event_enable(k->news, on_news, k);

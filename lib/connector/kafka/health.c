@@ -161,10 +161,13 @@ static int is_stuck(lii_kafka *k)
 
     if (!k->leaving && !k->start_offset.partitions && !lii_kafka_is_joining(k->consumer)) {
         k->unsettled_ms = 0;
+        lii_owed_clear(&k->rejoin_owed);
         return 0;
     }
     if (k->unsettled_ms == 0)
         k->unsettled_ms = now_ms;
+    if (lii_owed_is_overdue(&k->rejoin_owed))
+        return 1;
     /* a rebalance may have to wait for a member that has died, and then for a batch */
     return now_ms - k->unsettled_ms > lii_kafka_number(k->conf, "session.timeout.ms") + k->leave_ms;
 }

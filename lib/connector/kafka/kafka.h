@@ -250,6 +250,7 @@ typedef struct lii_kafka {
     int32_t n_committing;
     int32_t splits_commit;          /* the next one has a request for each topic */
     uint64_t unconfirmed_ms;        /* when the first commit since the last successful one was sent; 0: none was */
+    lii_owed rejoin_owed;           /* the end of a rebalance, after the loss of a partition that owed a response */
     lii_owed commit_owed;           /* a successful commit, outside a rebalance */
     rd_kafka_resp_err_t commit_err; /* of the last commit that has a result */
     int32_t is_troubled;

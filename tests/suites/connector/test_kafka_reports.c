@@ -280,6 +280,20 @@ START_TEST(test_a_partition_without_a_leader_is_unhealthy_while_another_works)
 }
 END_TEST
 
+START_TEST(test_an_expired_session_does_not_hide_an_overdue_partition)
+{
+    produce_many(there.producer, "orders", 0, 1, 1);
+    member_join(&one);
+    WAIT_UNTIL(member_progress(&one).position == 1);
+    rd_kafka_mock_partition_set_leader(there.mock, "orders", 1, -1);
+    WAIT_UNTIL(make_overdue(1));
+    rd_kafka_mock_push_request_errors(there.mock, API_HEARTBEAT, 1, RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID);
+    WAIT_UNTIL(watch_has(watch.log, "does not finish its rebalance"));
+    rd_kafka_mock_partition_set_leader(there.mock, "orders", 1, 1);
+    WAIT_UNTIL(li_engine_check_backends(one.engine, NULL) == LI_OK);
+}
+END_TEST
+
 static int64_t known_end(int32_t partition)
 {
     const lii_kafka_lane *lane;
@@ -341,6 +355,7 @@ Suite *suite_kafka_reports(void)
     tcase_add_test(t, test_a_missing_group_and_the_warnings_of_librdkafka_are_logged);
     tcase_add_test(t, test_a_client_is_replaced_after_a_fatal_error);
     tcase_add_test(t, test_a_partition_without_a_leader_is_unhealthy_while_another_works);
+    tcase_add_test(t, test_an_expired_session_does_not_hide_an_overdue_partition);
     tcase_add_test(t, test_a_late_response_still_gives_the_end_of_a_partition);
     tcase_add_test(t, test_the_producer_of_dead_letters_is_replaced_after_a_fatal_error);
     tcase_add_test(t, test_an_authorization_error_clears_without_a_new_record);
