@@ -99,11 +99,13 @@ LI_API int64_t li_test_count_messages(li_engine *test, const char *queue, li_err
 LI_API const char *li_test_get_message(li_engine *test, const char *queue, size_t index, li_error *err);
 LI_API const char *li_test_get_logs(li_engine *test, const char *function, li_error *err);
 
-/* Get the warnings of the test's templates, and those about dropped, undelivered or paused records.
+/* Get the warnings of the test's templates, and those about lost work and paused functions. Events that have failed
+ * for good are printed too, but li_event_each_failed lists them instead.
  * Returns: one warning on each line, or "". The text is valid until the next load. Since 0.7. */
 LI_API const char *li_test_get_warnings(li_engine *test);
 
-/* Describe what has happened: the timeline with events, logs and errors, the queues that have messages, and the warnings.
+/* Describe what has happened: the timeline with events, logs and errors, the queues that have messages, pending
+ * work, failed events, and the warnings.
  * A long timeline is shortened to its beginning, its end and its first errors.
  * Returns: text that is valid until the next call of this function; never NULL. Since 0.7. */
 LI_API const char *li_test_report(li_engine *test);

@@ -253,7 +253,7 @@ class test : public engine
         return text;
     }
 
-    /* The warnings of its templates and of dropped records, one on each line. */
+    /* The warnings of its templates and of lost work, one on each line. failed() has the events that have failed for good. */
     std::string warnings() const
     {
         return li_test_get_warnings(get());

@@ -32,3 +32,8 @@ const char *lii_intern_text(lii_intern *texts, const char *text, size_t len)
     }
     return copy;
 }
+
+int lii_intern_has(const lii_intern *texts, const char *text, size_t len)
+{
+    return lii_table_get(&texts->table, text, lii_len(text, len)) != NULL;
+}

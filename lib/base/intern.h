@@ -11,5 +11,6 @@ typedef struct lii_intern {
 void lii_intern_init(lii_intern *texts, const li_allocator *allocator);
 void lii_intern_fini(lii_intern *texts);
 const char *lii_intern_text(lii_intern *texts, const char *text, size_t len); /* ends in NUL; NULL: no memory */
+int lii_intern_has(const lii_intern *texts, const char *text, size_t len);
 
 #endif

@@ -172,6 +172,30 @@ LI_API li_status li_private_settling_count(li_private_settling *settling, const 
  * Errors: LI_E_RECURSION; LI_E_BUSY the pending work never runs; LI_E_NOMEM. */
 LI_API li_status li_private_settling_check(li_private_settling *settling, li_error *err);
 
+/* What a package's test hears. The Python and Go packages repeat the declarations from here to li_private_secret_variable. */
+enum {
+    LI_PRIVATE_HEAR_NOTE,         /* a line for the timeline */
+    LI_PRIVATE_HEAR_LOSS,         /* lost work, which the package prints once for each key */
+    LI_PRIVATE_HEAR_INJECTED_LOSS /* the same after a fault of exploring, which is not printed */
+};
+/* It may run under a lock, so it may call only what a logger may. */
+typedef void (*li_private_hear)(void *user, int32_t what, const char *key, const char *text);
+/* No other thread may use the engine meanwhile. Pass NULL before the engine ends, because that discards its work. */
+LI_API void li_private_test_listen(li_engine *engine, li_private_hear hear, void *user);
+
+/* Call it after time has passed. Local queues and streams report their expired items only when something looks at them. */
+LI_API void li_private_test_find_expired(li_engine *engine);
+
+/* For the report of a test: list the work that settling would run, and the disabled mappings, for which is_pending is 0.
+ * function is "" for the engine's own work. */
+typedef void (*li_private_waiting)(void *user, const char *function, const char *what, int32_t is_pending);
+LI_API void li_private_test_each_waiting(li_engine *engine, li_private_waiting each, void *user);
+
+/* Where an SDK would find the developer's credentials, such as "~/.aws", or NULL. */
+LI_API const char *li_private_find_identity(void);
+/* The environment variables that give access to AWS without a key, and that handlers do not get. NULL follows the last. */
+LI_API const char *li_private_secret_variable(size_t index);
+
 /* What liblambdainvoke-template adds to a test. close is called before the engine is freed, and free after it. */
 struct li_http_occurrence;
 typedef struct li_private_test_project {
@@ -395,7 +419,8 @@ LI_API void li_private_bridge_free(li_private_bridge *bridge); /* NULL is fine *
 /* Pass a message, which is a JSON object with one of these members:
  *   Read      reads a project. It has Path, a list of MorePaths, Parameters as a list of NAME=VALUE, NoAuthorizers,
  *             LocalEvents for LI_APPLY_LOCAL_EVENTS without an emulator, and Emulator. That is "server", or "in-process"
- *             if the caller reports the emulator's writes itself, or absent
+ *             if the caller reports the emulator's writes itself, or absent. Calls is for the advice about a missing source: the
+ *             test's code that creates a Queue, a Stream or a Table's stream and gives its ARN, with NAME for the name
  *   Apply     creates the resources of the project that was just read
  *   Observe   reports a successful request of an SDK. It has Service, Host, IsForEmulator and the members of POST
  *             /_lambdainvoke/s3/events. RequestBody is needed only for a POST

@@ -108,6 +108,7 @@ uint32_t lii_explore_delivery(li_engine *engine, const char *function, const cha
 /* li_explore_call, which also takes the faults above. It returns a variant of a fault as that fault. */
 uint32_t lii_explore_announce(li_invocation *invocation, const char *what, const char *where, uint32_t possible);
 int lii_explore_awaits(li_engine *engine, uint32_t faults); /* the current scenario will still inject one of them */
+int lii_explore_has_injected(li_engine *engine);            /* the current scenario has had a fault */
 /* A place for the state of lib/explore/, which the engine frees with release. It holds NULL at first. */
 void **lii_explore_state(li_engine *engine, void (*release)(void *state));
 void lii_explore_note_left_out(li_engine *engine); /* a fault would let a visibility timeout expire. Only while it explores */
@@ -422,6 +423,7 @@ void lii_backends_free(const li_engine_options *options); /* those that an engin
 li_status lii_engine_set_job_defaults(li_engine *engine, li_error *err);
 int lii_engine_gives_job_timeout(const li_engine *engine); /* it has those defaults, and its limits still allow LI_JOBS_TIMEOUT_MS */
 
+struct lii_loss;
 /* The test kit of an engine (lib/kit). enter precedes each handler and init, and leave follows it. If enter returns 0, the attempt fails
  * without either. */
 typedef struct lii_harness {
@@ -430,14 +432,16 @@ typedef struct lii_harness {
     li_status (*check_registration)(struct lii_harness *harness, li_slice function, li_error *err); /* by li_function_register */
     li_status (*find_function)(struct lii_harness *harness, li_slice given, char *physical, size_t size, li_error *err);
     void (*warn)(struct lii_harness *harness, const char *text); /* also in a test that has no logger */
+    void (*lose)(struct lii_harness *harness, const struct lii_loss *loss, const char *text); /* by lii_loss_report */
     int has_template;
 } lii_harness;
 void lii_engine_set_harness(li_engine *engine, lii_harness *harness); /* before anything runs */
 lii_harness *lii_engine_harness(const li_engine *engine);             /* NULL: the engine is not a test */
-/* Adds a line to the timeline of a test. Other engines ignore it. what is "", or LII_NOTE_FAILURE for a line that a shortened report keeps. */
+/* Adds a line to the timeline of a test, also in a package. Other engines ignore it. what is "", or LII_NOTE_FAILURE for a line that a shortened report keeps. */
 void lii_harness_note_as(li_engine *engine, const char *what, const char *format, ...) __attribute__((format(printf, 3, 4)));
 #define lii_harness_note(engine, ...) lii_harness_note_as(engine, "", __VA_ARGS__)
 #define LII_NOTE_FAILURE "failure"
+#define LII_PENDING_MAPPING "an event source mapping" /* in li_engine_pending */
 #define LII_PENDING_EXECUTION "a durable execution" /* in li_engine_pending */
 /* The environment variables as NAME NUL VALUE NUL, up to an empty name. A later one takes precedence. NULL: out of memory. */
 const char *lii_invocation_variables(li_invocation *invocation);

@@ -39,7 +39,7 @@ static void note_timer_locked(listing *l, const lii_timer *timer, int knows_exec
     if (atomic_load_explicit(&timer->is_passive, memory_order_relaxed))
         return;
     if (!lane && timer->function)
-        note(l, timer->function, "an event source mapping");
+        note(l, timer->function, LII_PENDING_MAPPING);
     else if (!lane)
         note(l, "", "a delivery");
     else if (!knows_executions || !code || !(code->flags & LI_FUNCTION_DURABLE))

@@ -1,5 +1,5 @@
 /* identity.c - hides the developer's AWS identity from the process while a test exists, or warns that handlers
- * have it. It opens no file of credentials. */
+ * have it. The packages use its list of secrets and its search too. It opens no file of credentials. */
 #include <stdlib.h>
 
 #include "base/file.h"
@@ -20,13 +20,16 @@ static const struct {
     { "AMAZON_ACCESS_KEY_ID", NULL },
     { "AMAZON_SECRET_ACCESS_KEY", NULL },
     { "AMAZON_SESSION_TOKEN", NULL },
-    { "AWS_BEARER_TOKEN_BEDROCK", NULL },
-    { "AWS_CONTAINER_AUTHORIZATION_TOKEN", NULL },
-    { "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", NULL },
     { "AWS_CREDENTIAL_EXPIRATION", NULL },
     { "AWS_CONFIG_FILE", "/dev/null" },
     { "AWS_SHARED_CREDENTIALS_FILE", "/dev/null" },
     { "AWS_EC2_METADATA_DISABLED", "true" },
+};
+
+static const char *const secret_variables[] = {
+    "AWS_BEARER_TOKEN_BEDROCK",
+    "AWS_CONTAINER_AUTHORIZATION_TOKEN",
+    "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
 };
 
 /* Each of these leads an SDK to a profile or a role. */
@@ -45,6 +48,11 @@ static struct {
     lii_buf displaced;
 } hidden_identity = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
+const char *li_private_secret_variable(size_t index)
+{
+    return index < sizeof secret_variables / sizeof *secret_variables ? secret_variables[index] : NULL;
+}
+
 static li_status displace_identity(lii_buf *displaced)
 {
     li_status status = LI_OK;
@@ -54,6 +62,8 @@ static li_status displace_identity(lii_buf *displaced)
         status = lii_kit_displace_variable(displaced, placeholder_variables[i].name, placeholder_variables[i].value);
     for (size_t i = 0; status == LI_OK && i < sizeof identity_variables / sizeof *identity_variables; i++)
         status = lii_kit_displace_variable(displaced, identity_variables[i], NULL);
+    for (size_t i = 0; status == LI_OK && li_private_secret_variable(i); i++)
+        status = lii_kit_displace_variable(displaced, li_private_secret_variable(i), NULL);
     return status;
 }
 
@@ -113,8 +123,8 @@ static int is_in_home(const char *name)
     return has_content(path);
 }
 
-/* Returns where an SDK would find real credentials, or NULL. A key in the environment comes first, even a false one. */
-static const char *find_real_identity(void)
+/* A key in the environment comes first, even a false one. */
+const char *li_private_find_identity(void)
 {
     char value[LII_PATH_SIZE];
 
@@ -135,7 +145,7 @@ static const char *find_real_identity(void)
 void lii_kit_warn_of_identity(const lii_kit *kit)
 {
     static atomic_int has_warned;
-    const char *origin = find_real_identity();
+    const char *origin = li_private_find_identity();
     char text[300];
 
     if (!origin || kit->is_quiet || atomic_exchange(&has_warned, 1))

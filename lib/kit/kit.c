@@ -153,10 +153,8 @@ static void kit_log(void *self, int32_t level, const char *text, size_t len)
 {
     lii_kit *kit = self;
 
-    if (kit->engine && level <= LI_LOG_WARN) {
+    if (kit->engine && level <= LI_LOG_WARN)
         lii_harness_note(kit->engine, "warning: %.*s", (int)len, text);
-        lii_kit_warn_of_lost_event(kit, lii_piece(text, len));
-    }
     if (kit->user_logger)
         kit->user_logger->ops->line(kit->user_logger->self, level, text, len);
 }
@@ -165,8 +163,8 @@ static void kit_log(void *self, int32_t level, const char *text, size_t len)
 
 static void each_buffer(lii_kit *kit, void (*each)(lii_buf *buffer))
 {
-    lii_buf *const all[] = { &kit->running, &kit->displaced, &kit->apis,   &kit->warnings,
-                             &kit->skipped, &kit->text,      &kit->report, &kit->lent_warnings };
+    lii_buf *const all[] = { &kit->running, &kit->displaced, &kit->apis,          &kit->warnings, &kit->skipped,
+                             &kit->text,    &kit->report,    &kit->lent_warnings, &kit->failures };
 
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
         each(all[i]);
@@ -222,7 +220,8 @@ static lii_kit *kit_new(li_engine_options *options)
                                   .leave = kit_leave,
                                   .check_registration = kit_check_registration,
                                   .find_function = kit_find_function,
-                                  .warn = kit_warn };
+                                  .warn = kit_warn,
+                                  .lose = lii_kit_lose };
     kit->failure.size = sizeof kit->failure;
     kit->logger_ops = (li_logger_ops){ sizeof kit->logger_ops, 1, LI_LOGGER_NO_HANDLERS, "test", kit_log };
     kit->logger = (li_logger){ &kit->logger_ops, kit };
@@ -406,7 +405,7 @@ static li_status watch_runs(lii_kit *kit, li_status (*drive)(lii_kit *kit, const
     if (!kit->settling)
         return lii_no_memory(err, "a test");
     status = drive(kit, goal, err);
-    lii_kit_warn_of_drops(kit);
+    li_private_test_find_expired(kit->engine);
     li_private_settling_free(kit->settling);
     kit->settling = NULL;
     return status;

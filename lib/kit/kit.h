@@ -4,7 +4,8 @@
  *   settling.c    decides when work has settled, and recognizes a loop; the Python package uses it too
  *   variables.c   gives the process a function's environment variables
  *   identity.c    hides the developer's AWS identity, or warns of it
- *   records.c     finds the records that a mapping has dropped, or that are stuck
+ *   records.c     warns of lost work, and finds the records that are stuck
+ *   waiting.c     lists the work that has not run yet, for the reports of all languages
  *   project.c     takes the description of a template from lib/template/bridge/test.c
  *   call.c        makes the calls that have a response, and http.c finds the API of a request
  *   report.c      reads the engine's history, which also has the kit's notes
@@ -70,7 +71,8 @@ typedef struct lii_kit {
     lii_buf warnings;
     int are_warnings_lent; /* the test has a pointer to their text */
     lii_buf lent_warnings; /* a lii_buf for each earlier text of that kind */
-    lii_intern shown;      /* the warnings of records.c */
+    lii_intern shown;      /* the keys of the losses and warnings of records.c */
+    lii_buf failures;      /* a line for each kind of event that has failed for good */
     lii_buf skipped;
     uint32_t flags; /* of li_test_use */
     int has_run;    /* any handler */
@@ -101,8 +103,7 @@ void lii_kit_warn_of_identity(const lii_kit *kit);
  * may depend on the machine. */
 void lii_kit_show(const lii_kit *kit, int32_t level, const char *text);
 
-void lii_kit_warn_of_lost_event(lii_kit *kit, li_slice line); /* takes any warning of the engine */
-void lii_kit_warn_of_drops(lii_kit *kit);
+void lii_kit_lose(lii_harness *harness, const lii_loss *loss, const char *text);
 /* For a test in which nothing will run any more. Errors: LI_E_BUSY a mapping still holds a failed record; LI_E_NOMEM. */
 li_status lii_kit_check_records(lii_kit *kit, li_error *err);
 

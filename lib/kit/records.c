@@ -1,8 +1,7 @@
-/* records.c - finds the records that a test has dropped or not delivered, or that wait or are stuck. None of them is
- * pending work or a failed event, so kit.c asks here after time has passed. */
+/* records.c - warns of the work that a test has lost, when the engine reports it. It also finds the records that wait for
+ * a paused function or are stuck. Those are no pending work, so kit.c asks here after the test has settled. */
 #include <stdarg.h>
 
-#include "base/os.h"
 #include "kit/kit.h"
 
 /* The text that li_test_get_warnings has returned must stay valid, so later warnings go to a copy. */
@@ -19,16 +18,17 @@ static li_status copy_lent_warnings(lii_kit *kit)
     return lii_buf_add(&kit->warnings, lent.data, lent.len);
 }
 
-/* Returns 0 if the test has this warning already. */
-static int add_warning(lii_kit *kit, li_slice text)
+static int is_new_key(lii_kit *kit, const char *key)
 {
     size_t n_before = kit->shown.table.count;
 
-    if (lii_intern_text(&kit->shown, text.ptr, text.len) && kit->shown.table.count == n_before)
-        return 0;
+    return !lii_intern_text(&kit->shown, key, strlen(key)) || kit->shown.table.count > n_before;
+}
+
+static void add_warning(lii_kit *kit, const char *text)
+{
     if (copy_lent_warnings(kit) == LI_OK)
-        lii_kit_add_line(&kit->warnings, text);
-    return 1;
+        lii_kit_add_line(&kit->warnings, lii_slice(text, LI_Z));
 }
 
 __attribute__((format(printf, 2, 3))) static void warn_test_once(lii_kit *kit, const char *format, ...)
@@ -39,53 +39,64 @@ __attribute__((format(printf, 2, 3))) static void warn_test_once(lii_kit *kit, c
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    if (add_warning(kit, lii_slice(text, LI_Z)))
-        lii_kit_show(kit, LI_LOG_WARN, text);
-}
-
-/* A trigger's count of failures includes dead letters and refusals that its caller got, so only the log shows a loss. */
-void lii_kit_warn_of_lost_event(lii_kit *kit, li_slice line)
-{
-    static const char subject[] = ": an event of trigger ";
-    static const char loss[] = " is lost: ";
-
-    if (!lii_memmem(line.ptr, line.len, subject, strlen(subject)) ||
-        !lii_memmem(line.ptr, line.len, loss, strlen(loss)))
+    if (!is_new_key(kit, text))
         return;
-    if (kit->user_logger) /* it gets the line anyway */
-        add_warning(kit, line);
+    add_warning(kit, text);
+    lii_kit_show(kit, LI_LOG_WARN, text);
+}
+
+/* Released tests look for these two sentences. The timeline has the engine's own line. Returns 0 for another kind. */
+static int summarize_loss(const lii_loss *loss, char *text, size_t size)
+{
+    if (loss->kind == LII_LOSS_MAPPING_RECORDS)
+        return snprintf(text, size, "%s has dropped records of %s, which no destination has received", loss->function,
+                        loss->subject);
+    if (loss->kind == LII_LOSS_DELIVERY && loss->function)
+        return snprintf(text, size, "%.*s has failed to deliver a record to its destination or dead-letter queue",
+                        (int)strcspn(loss->function, ":"), loss->function);
+    return 0;
+}
+
+/* A failed event is no warning, because a test finds it with li_event_each_failed, and may expect no warning beside it. */
+void lii_kit_lose(lii_harness *harness, const lii_loss *loss, const char *text)
+{
+    lii_kit *kit = (lii_kit *)(void *)harness;
+    char key[LII_LOSS_KEY_SIZE], summary[1000];
+    int has_summary = summarize_loss(loss, summary, sizeof summary) > 0;
+    const char *line = has_summary ? summary : text;
+
+    if (!kit->engine) /* the test is being freed */
+        return;
+    lii_loss_write_key(loss, key);
+    if (!is_new_key(kit, key))
+        return;
+    if (loss->kind == LII_LOSS_FAILED_JOB)
+        lii_kit_add_line(&kit->failures, lii_slice(line, LI_Z));
     else
-        warn_test_once(kit, "%.*s", LII_TEXT(line));
+        add_warning(kit, line);
+    if (loss->is_echo || lii_explore_has_injected(kit->engine))
+        return;
+    if (has_summary || !kit->user_logger) /* a logger gets the engine's line anyway */
+        lii_kit_show(kit, LI_LOG_WARN, line);
 }
 
-static void warn_of_drop(void *kit, const li_mapping_info *mapping)
+static void look_at_queue(void *user, li_local_queue *queue, const char *name)
 {
-    if (mapping->dropped > 0)
-        warn_test_once(kit, "%s has dropped records of %s, which no destination has received", mapping->function,
-                       mapping->source_arn);
+    (void)user;
+    (void)name;
+    li_local_queue_count(queue);
 }
 
-/* function is NULL for all of them. */
-static int has_failed_deliveries(const lii_kit *kit, const char *function)
+static void look_at_stream(void *user, const li_local_stream_info *stream)
 {
-    li_metrics metrics = LI_METRICS_INIT;
-
-    li_metrics_get(kit->engine, function, function ? LI_Z : 0, &metrics);
-    return metrics.destination_delivery_failures > 0 || metrics.dead_letter_errors > 0;
+    (void)user;
+    (void)stream;
 }
 
-static void warn_of_delivery(void *kit, const li_function_info *function)
+void li_private_test_find_expired(li_engine *engine)
 {
-    if (has_failed_deliveries(kit, function->name))
-        warn_test_once(kit, "%s has failed to deliver a record to its destination or dead-letter queue",
-                       function->name);
-}
-
-void lii_kit_warn_of_drops(lii_kit *kit)
-{
-    li_mapping_each(kit->engine, warn_of_drop, kit);
-    if (has_failed_deliveries(kit, NULL))
-        li_function_each(kit->engine, NULL, 0, SIZE_MAX, warn_of_delivery, kit);
+    li_local_queue_list(engine, look_at_queue, NULL);
+    li_local_stream_each(engine, look_at_stream, NULL);
 }
 
 static void warn_of_pause(void *user, const li_partition_progress *progress)

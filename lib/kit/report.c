@@ -161,9 +161,28 @@ static void write_queue(void *out, li_local_queue *queue, const char *name)
         lii_buf_addf(out, "The queue %s has %llu message%s.\n", name, n, n == 1 ? "" : "s");
 }
 
-static void write_pending(void *out, const char *function, const char *what)
+typedef struct waiting_writer {
+    lii_buf *out;
+    int has_pending;
+} waiting_writer;
+
+static void write_waiting(void *writer, const char *function, const char *what, int32_t is_pending)
 {
-    lii_buf_addf(out, "%s has pending work: %s.\n", function[0] ? function : "The engine", what);
+    waiting_writer *w = writer;
+
+    lii_buf_addf(w->out, "%s has %s%s.\n", function[0] ? function : "The engine", is_pending ? "pending work: " : "",
+                 what);
+    if (is_pending)
+        w->has_pending = 1;
+}
+
+static void write_all_waiting(li_engine *test, lii_buf *out)
+{
+    waiting_writer w = { .out = out };
+
+    li_private_test_each_waiting(test, write_waiting, &w);
+    if (w.has_pending)
+        lii_buf_add_z(out, "Pending work runs when the test calls settle, or in C li_test_settle.\n");
 }
 
 const char *li_test_report(li_engine *test)
@@ -179,9 +198,11 @@ const char *li_test_report(li_engine *test)
     lii_buf_add_z(out, w.n_entries > 0 ? "Timeline (virtual time since the start):\n" : "No handler has run.\n");
     li_history_each(test, 0, write_entry, &w);
     li_local_queue_list(test, write_queue, out);
-    li_engine_pending(test, write_pending, out);
+    write_all_waiting(test, out);
     if (w.kit->skipped.len > 0)
         lii_kit_add_line(out, lii_piece(w.kit->skipped.data, w.kit->skipped.len));
+    if (w.kit->failures.len > 0)
+        lii_buf_addf(out, "Failed events:\n%.*s", (int)w.kit->failures.len, w.kit->failures.data);
     if (w.kit->warnings.len > 0)
         lii_buf_addf(out, "Warnings:\n%s", li_test_get_warnings(test));
     return end_text(out, NULL) ? out->data : "Out of memory for the report.\n";

@@ -66,10 +66,11 @@ static void log_within_budget(li_mapping *m, lii_incident incident, const char *
 }
 
 /* A logger gets the line from log_within_budget, and so does the standard error for a consumer. */
-static void report_lost_records(li_mapping *m, lii_loss_kind kind, uint64_t n, const char *text)
+static void report_lost_records(li_mapping *m, lii_loss loss, const char *text)
 {
-    const lii_loss loss = { .kind = kind, .function = m->name, .count = n, .is_logged = lii_mapping_logger(m) != NULL };
-
+    loss.function = m->name;
+    loss.subject = m->info.source_arn;
+    loss.is_logged = lii_mapping_logger(m) != NULL;
     lii_loss_report(m->engine, &loss, "%s: mapping %s%s", m->name, m->info.uuid, text);
 }
 
@@ -84,7 +85,7 @@ void lii_incident_report(li_mapping *m, lii_incident incident, uint64_t n, const
     lii_incident_count(m, incident, n);
     log_within_budget(m, incident, text);
     if (incident == LII_INCIDENT_DROPPED)
-        report_lost_records(m, LII_LOSS_MAPPING_RECORDS, n, text);
+        report_lost_records(m, (lii_loss){ .kind = LII_LOSS_MAPPING_RECORDS, .count = n }, text);
 }
 
 static int reads_local_source(const li_mapping *m)
@@ -95,7 +96,7 @@ static int reads_local_source(const li_mapping *m)
 }
 
 /* A local source has reported its expired records itself, because a disabled or stalled mapping would not. The
- * mapping then only counts them, and tells a logger that it was affected. */
+ * mapping then only counts them, and tells a logger and the test kit that it was affected. */
 void lii_incident_skipped(li_mapping *m, uint64_t n, li_slice where, const char *why)
 {
     char text[TEXT_SIZE];
@@ -109,6 +110,7 @@ void lii_incident_skipped(li_mapping *m, uint64_t n, li_slice where, const char 
     lii_incident_count(m, LII_INCIDENT_DROPPED, n);
     if (lii_engine_logger(m->engine) || li_clock_is_virtual(li_engine_get_clock(m->engine)))
         log_within_budget(m, LII_INCIDENT_DROPPED, text);
+    report_lost_records(m, (lii_loss){ .kind = LII_LOSS_MAPPING_RECORDS, .count = n, .is_echo = 1 }, text);
 }
 
 void lii_incident_ignored_failures(li_mapping *m, uint64_t n_records)
@@ -118,5 +120,5 @@ void lii_incident_ignored_failures(li_mapping *m, uint64_t n_records)
 
     lii_incident_count(m, LII_INCIDENT_WARNING, 1);
     log_within_budget(m, LII_INCIDENT_WARNING, text);
-    report_lost_records(m, LII_LOSS_IGNORED_FAILURES, n_records, text);
+    report_lost_records(m, (lii_loss){ .kind = LII_LOSS_IGNORED_FAILURES, .count = n_records }, text);
 }

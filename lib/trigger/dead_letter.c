@@ -20,7 +20,7 @@ typedef struct letter {
 
 static void log_loss(li_engine *engine, const char *label, const char *trigger, li_slice target, const char *why)
 {
-    const lii_loss loss = { .kind = LII_LOSS_TRIGGER_EVENT, .function = label, .count = 1 };
+    const lii_loss loss = { .kind = LII_LOSS_TRIGGER_EVENT, .function = label, .subject = trigger, .count = 1 };
 
     lii_loss_report(engine, &loss, "%s: an event of trigger %s is lost: %.*s did not accept it (%s)", label, trigger,
                     LII_TEXT(target), why);

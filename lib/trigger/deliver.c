@@ -189,7 +189,8 @@ static void refused(lii_trigger_delivery *d, li_status status)
         return;
     atomic_fetch_add_explicit(&t->failures, 1, memory_order_relaxed);
     if (t->type == LI_EVENT && lii_option_text(t, "deadLetterArn").len == 0)
-        lii_loss_report(t->engine, &(lii_loss){ .kind = LII_LOSS_TRIGGER_EVENT, .function = lii_trigger_label(t), .count = 1 },
+        lii_loss_report(t->engine,
+                        &(lii_loss){ .kind = LII_LOSS_TRIGGER_EVENT, .function = lii_trigger_label(t), .subject = t->id, .count = 1 },
                         "%s: an event of trigger %s is lost: it could not be queued (%s, attempt %u)",
                         lii_trigger_label(t), t->id, li_status_name(status), (unsigned)d->attempts);
     if (t->type == LI_EVENT)

@@ -1,7 +1,9 @@
-/* harness.c - connects an engine with the test kit of lib/kit, which extend.h describes as its harness. */
+/* harness.c - connects an engine with the test kit of lib/kit, which extend.h describes as its harness, and with the
+ * tests of the Python, Node.js and Go packages. */
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/private.h"
 #include "engine/base/history.h"
 #include "engine/base/journal.h"
 
@@ -16,17 +18,26 @@ lii_harness *lii_engine_harness(const li_engine *engine)
     return engine->harness;
 }
 
+void li_private_test_listen(li_engine *engine, li_private_hear hear, void *user)
+{
+    engine->listener.hear = hear;
+    engine->listener.user = user;
+}
+
 void lii_harness_note_as(li_engine *engine, const char *what, const char *format, ...)
 {
     li_history_entry entry = { .size = sizeof entry, .kind = LI_HISTORY_FINDING, .what = what };
     char text[2000];
     va_list arguments;
 
-    if (!engine->harness)
+    if (!engine->harness && !engine->listener.hear)
         return;
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     entry.text = lii_slice(text, LI_Z);
-    li_history_add(engine, &entry);
+    if (engine->harness)
+        li_history_add(engine, &entry);
+    else
+        engine->listener.hear(engine->listener.user, LI_PRIVATE_HEAR_NOTE, "", text);
 }

@@ -1,17 +1,18 @@
-/* loss.c - reports each loss of accepted work to the logger, or else to the standard error. See loss.h.
+/* loss.c - reports each loss of accepted work to the logger and the test, or else to the standard error. See loss.h.
  *
  * The standard error gets at most one line a second for each kind. The next line says how many losses were left out.
  * If none follows, a timer prints that number, or the end of the engine does. */
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/private.h"
 #include "engine/base/timers.h"
 
 enum { LOSS_TEXT_SIZE = 3072 };
 
 typedef struct loss_rule {
     const char *what;     /* for the line that counts those left out */
-    int is_total;         /* its one line sums up the end of an engine, and is never left out */
+    int is_total;         /* its one line sums up the end of an engine; it is never left out, and no test hears it */
     int is_info_in_tests; /* it is routine on a virtual clock, and gets LI_LOG_INFO there */
     int limits_logger;    /* it can recur with each send, so the rate limit also applies to a logger */
 } loss_rule;
@@ -117,6 +118,28 @@ static void print_limited(li_engine *engine, const lii_loss *loss, const char *t
         lii_log(logger_or_stderr(engine), LI_LOG_WARN, "%s", text);
 }
 
+void lii_loss_write_key(const lii_loss *loss, char key[LII_LOSS_KEY_SIZE])
+{
+    snprintf(key, LII_LOSS_KEY_SIZE, "%d %s %s", (int)loss->kind, loss->function ? loss->function : "",
+             loss->subject ? loss->subject : "");
+}
+
+/* Returns 1 if a package has heard the loss, and so prints it. */
+static int tell_test(li_engine *engine, const lii_loss *loss, const char *text)
+{
+    char key[LII_LOSS_KEY_SIZE];
+
+    if (engine->harness)
+        engine->harness->lose(engine->harness, loss, text);
+    if (!engine->listener.hear || loss->is_echo)
+        return 0;
+    lii_loss_write_key(loss, key);
+    engine->listener.hear(engine->listener.user,
+                          lii_explore_has_injected(engine) ? LI_PRIVATE_HEAR_INJECTED_LOSS : LI_PRIVATE_HEAR_LOSS, key,
+                          text);
+    return 1;
+}
+
 void lii_loss_report(li_engine *engine, const lii_loss *loss, const char *format, ...)
 {
     const loss_rule *rule = &loss_rules[loss->kind];
@@ -124,13 +147,15 @@ void lii_loss_report(li_engine *engine, const lii_loss *loss, const char *format
     int is_limited = rule->limits_logger || atomic_load(&engine->has_default_logger);
     char text[LOSS_TEXT_SIZE];
     va_list arguments;
+    int is_heard;
 
     if (loss->count == 0)
         return;
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    if (loss->is_logged)
+    is_heard = !rule->is_total && tell_test(engine, loss, text);
+    if (loss->is_logged || loss->is_echo || (is_heard && !logger))
         return;
     if (engine->is_virtual)
         lii_log(logger, rule->is_info_in_tests ? LI_LOG_INFO : LI_LOG_WARN, "%s", text);

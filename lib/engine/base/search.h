@@ -162,6 +162,7 @@ void lii_search_describe(li_explorer *x, uint32_t choice, const lii_point *p, co
 /* Whether an invocation takes turns with others at its calls. After a scattered batch, all do. */
 int lii_search_overlaps(li_explorer *x, uint32_t serial, const li_id *id);
 int lii_search_awaits(li_explorer *x, uint32_t serial, uint32_t faults);
+int lii_search_has_injected(li_explorer *x, uint32_t serial);
 void lii_search_note_left_out(li_explorer *x);
 void lii_search_note_dead_letters(li_explorer *x, uint32_t serial, size_t n);
 void lii_search_note_failure(li_explorer *x, uint32_t serial, const char *function);

@@ -181,6 +181,10 @@ struct li_engine {
     const lii_slot_users *slot_users;
     const struct li_private_observer *observer;  /* invocation/observer.c; NULL: none */
     lii_harness *harness;        /* NULL: it is not a test */
+    struct {                     /* base/harness.c: the test of a package */
+        void (*hear)(void *user, int32_t what, const char *key, const char *text); /* NULL: none */
+        void *user;
+    } listener;
     const lii_turns *turns;      /* environment/run.c; NULL: no function is durable */
     atomic_ullong turns_found;   /* event/outcome.c: events of executions that the queue had, */
     atomic_ullong turns_sum;     /* and what their ids add up to */

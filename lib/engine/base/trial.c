@@ -279,6 +279,16 @@ int lii_search_awaits(li_explorer *x, uint32_t serial, uint32_t faults)
     return awaits;
 }
 
+int lii_search_has_injected(li_explorer *x, uint32_t serial)
+{
+    int has_injected;
+
+    pthread_mutex_lock(&x->lock);
+    has_injected = is_current(x, serial) && x->trial.n_injected > 0;
+    pthread_mutex_unlock(&x->lock);
+    return has_injected;
+}
+
 /* ---- what else happens in a run */
 
 void lii_search_note_dead_letters(li_explorer *x, uint32_t serial, size_t n)

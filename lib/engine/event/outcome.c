@@ -633,6 +633,7 @@ static void report_dropped(const lii_lease_end *end)
     lii_loss loss = { .kind = LII_LOSS_EVENT, .function = end->lane->name, .count = 1, .is_logged = lii_journal_logs(engine) };
     char id[LI_ID_TEXT_SIZE];
 
+    loss.subject = why;
     li_id_format(&end->header.id, id);
     if (end->outcome.is_kept) {
         loss.kind = LII_LOSS_FAILED_JOB;

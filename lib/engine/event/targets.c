@@ -405,7 +405,7 @@ static void owner_dead_letter(void *owner, size_t n)
 
 static void owner_exhausted(void *owner, const char *name, uint64_t n)
 {
-    const lii_loss loss = { .kind = LII_LOSS_RECEIVES, .count = n };
+    const lii_loss loss = { .kind = LII_LOSS_RECEIVES, .subject = name, .count = n };
 
     lii_loss_report(owner, &loss, "queue %s: deleted %llu %s beyond its max_receive_count, because it has no dead-letter queue", name,
                     (unsigned long long)n, n == 1 ? "message" : "messages");
@@ -413,7 +413,7 @@ static void owner_exhausted(void *owner, const char *name, uint64_t n)
 
 static void owner_expired(void *owner, const char *name, uint64_t n)
 {
-    const lii_loss loss = { .kind = LII_LOSS_EXPIRED, .count = n };
+    const lii_loss loss = { .kind = LII_LOSS_EXPIRED, .subject = name, .count = n };
 
     lii_loss_report(owner, &loss, "queue %s: deleted %llu %s at the end of the retention period", name, (unsigned long long)n,
                     n == 1 ? "message" : "messages");

@@ -366,7 +366,7 @@ void lii_stream_trim_locked(li_local_stream *s)
     for (size_t i = 0; i < s->n_shards; i++)
         n_unread += trim_shard_locked(s, &s->shards[i], now_ms);
     if (n_unread > 0)
-        lii_loss_report(s->engine, &(lii_loss){ .kind = LII_LOSS_EXPIRED, .count = n_unread },
+        lii_loss_report(s->engine, &(lii_loss){ .kind = LII_LOSS_EXPIRED, .subject = s->name, .count = n_unread },
                         "%s %s: deleted %llu unread %s at the end of the retention period", noun, s->name,
                         (unsigned long long)n_unread, n_unread == 1 ? "record" : "records");
 }

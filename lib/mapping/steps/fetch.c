@@ -193,6 +193,9 @@ static void count(const lii_poller *p, size_t n, size_t n_filtered)
     pthread_mutex_unlock(&m->registry->lock);
     lii_poller_count(p, "PolledEventCount", n);
     lii_poller_count(p, "FilteredOutEventCount", n_filtered);
+    if (n_filtered > 0)
+        lii_harness_note(m->engine, "%s does not get %zu %s of %s, which its filter does not match", m->name,
+                         n_filtered, n_filtered == 1 ? "record" : "records", m->info.source_arn);
 }
 
 /* Makes a list of f->refs records. After an error it has those before the record that could not be read, and a queue

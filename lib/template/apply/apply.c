@@ -183,6 +183,49 @@ static void advise_on_account(lii_apply *a, const cJSON *input)
              LII_TEXT(arn.region));
 }
 
+/* Finds the name of a source that a test can create. Returns its member of lii_apply_project.test_calls, or NULL. */
+static const char *find_test_source(const char *arn, li_slice *name)
+{
+    const char *stream = strstr(arn, ":stream/");
+    const char *table = strstr(arn, ":table/");
+    const char *path = stream ? stream : table;
+
+    if (strstr(arn, ":sqs:")) {
+        *name = lii_slice(strrchr(arn, ':') + 1, LI_Z);
+        return "Queue";
+    }
+    if (!path)
+        return NULL;
+    path = strchr(path, '/') + 1;
+    *name = lii_piece(path, strcspn(path, "/"));
+    return stream ? "Stream" : "Table";
+}
+
+/* The engine's error for a missing source is that of AWS, or names an option of the server. Neither helps a test. */
+static void advise_test(lii_apply *a, const cJSON *input)
+{
+    const char *arn = lii_member_text(input, "EventSourceArn");
+    const char *member, *call, *place;
+    li_slice name;
+
+    if (!a->project->test_calls || a->why_detail != LI_DETAIL_MAPPING_SOURCE)
+        return;
+    member = find_test_source(arn, &name);
+    if (!member) {
+        snprintf(a->why, sizeof a->why, "the test has no source %s. Invoke the function with an event instead",
+                 arn[0] ? arn : "for these brokers");
+        return;
+    }
+    call = lii_member_text(a->project->test_calls, member);
+    place = strstr(call, "NAME");
+    if (place)
+        snprintf(
+            a->why, sizeof a->why,
+            "the test has no source %s. Create it before you load the template, and pass its ARN as the parameter: "
+            "%.*s%.*s%s",
+            arn, (int)(place - call), call, LII_TEXT(name), place + strlen("NAME"));
+}
+
 static void note_failure(lii_apply *a, const char *key, const cJSON *input)
 {
     int is_function = strcmp(a->call->name, "CreateFunction") == 0;
@@ -193,6 +236,7 @@ static void note_failure(lii_apply *a, const char *key, const cJSON *input)
 
     if (!a->is_out_of_memory && !may_work_later && (a->is_only_warning || is_for_aws(a, input))) {
         advise_on_account(a, input);
+        advise_test(a, input);
         lii_apply_report(a, is_function ? LII_DIAGNOSTIC_BLOCKING : LII_DIAGNOSTIC_WARNING, "%s is left out: %s",
                          a->call->name, a->why);
         lii_json_map_set(a->visited, key, "IsGivenUp", "1");

@@ -95,6 +95,7 @@ typedef struct lii_apply_project {
     const cJSON *variables; /* theirs take precedence */
     /* reports name no options of lambdainvoked, and the reader has not warned about dynamic references */
     int is_embedded;
+    const cJSON *test_calls; /* the Calls of a bridge's Read; NULL: the project is not in a test */
 } lii_apply_project;
 
 /* li_template_apply, for a project. */

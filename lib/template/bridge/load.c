@@ -263,6 +263,7 @@ static li_status apply_project(lii_bridge *b, li_error *err)
     if (has_emulator(b))
         options.service = lii_bridge_call_service;
     options.user = b;
+    b->project->test_calls = lii_member(b->settings, "Calls");
     status = li_project_apply(b->project, b->stack, &options, err);
     if (status == LI_OK)
         status = keep_exports(b);

@@ -104,6 +104,12 @@ static li_status write_read_message(const char *path, const li_test_options *opt
         lii_json_string(&w, options->more_paths[i], LI_Z);
     lii_json_close(&w, ']');
     lii_json_member_string(&w, "Permissions", options->flags & LI_TEST_ENFORCE_PERMISSIONS ? "enforce" : "warn", LI_Z);
+    lii_json_key(&w, "Calls");
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "Queue", "add_queue(\"NAME\").arn(), or in C li_local_queue_add", LI_Z);
+    lii_json_member_string(&w, "Stream", "add_stream(\"NAME\").arn(), or in C li_local_stream_new", LI_Z);
+    lii_json_member_string(&w, "Table", "add_table_stream(\"NAME\").arn(), or in C li_local_table_new", LI_Z);
+    lii_json_close(&w, '}');
     lii_json_key(&w, "LocalEvents");
     lii_json_bool(&w, 1);
     lii_json_key(&w, "NoAuthorizers");

@@ -96,6 +96,7 @@ li_status li_project_apply(li_project *p, li_stack *stack, const li_apply_option
                          "the project cannot be applied, because it was read with %s", reason);
     }
     hooks.variables = p->variables;
+    hooks.test_calls = p->test_calls;
     hooks.is_embedded = !(p->flags & LI_PROJECT_COMMAND_LINE);
     if (!stack || !stack->paused)
         lii_project_drop_problems(p, p->n_read_problems);

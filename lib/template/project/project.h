@@ -66,6 +66,7 @@ typedef struct lii_cdk_value {
 struct li_project {
     uint32_t flags; /* LI_PROJECT_* */
     int is_out_of_memory;
+    const cJSON *test_calls; /* for lii_apply_project; a bridge lends it for each apply */
     char *account, *region, *endpoint;
     lii_cdk_value cdk_account, cdk_region;
     lii_project_root *roots;
