@@ -41,6 +41,8 @@ extern "Python" void lambdainvoke_done(void *user, li_status status, const li_in
 extern "Python" void lambdainvoke_answered(void *user, const li_trigger_answer *answer);
 extern "Python" void lambdainvoke_heard(void *user, const char *kind, const char *json, size_t len);
 extern "Python" void lambdainvoke_logged(void *user, int32_t level, const char *text, size_t len);
+extern "Python" void lambdainvoke_noticed(void *user, int32_t what, const char *key, const char *text);
+extern "Python" void lambdainvoke_waiting(void *user, const char *function, const char *what, int32_t is_pending);
 extern "Python" void lambdainvoke_pending(void *user, const char *function, const char *what);
 extern "Python" void lambdainvoke_variable(void *user, const char *name, const char *value, int32_t is_default);
 extern "Python" void lambdainvoke_chosen(void *user, size_t index);
@@ -70,6 +72,13 @@ li_private_settling *li_private_settling_new(li_engine *engine, uint64_t max_run
 void li_private_settling_free(li_private_settling *settling);
 li_status li_private_settling_count(li_private_settling *settling, const char *function, li_error *err);
 li_status li_private_settling_check(li_private_settling *settling, li_error *err);
+enum { LI_PRIVATE_HEAR_NOTE, LI_PRIVATE_HEAR_LOSS, LI_PRIVATE_HEAR_INJECTED_LOSS };
+typedef void (*li_private_hear)(void *user, int32_t what, const char *key, const char *text);
+void li_private_test_listen(li_engine *engine, li_private_hear hear, void *user);
+void li_private_test_find_expired(li_engine *engine);
+typedef void (*li_private_waiting)(void *user, const char *function, const char *what, int32_t is_pending);
+void li_private_test_each_waiting(li_engine *engine, li_private_waiting each, void *user);
+const char *li_private_secret_variable(size_t index);
 void li_private_explorer_message(li_explorer *explorer, const char *message);
 int li_private_explorer_random(li_explorer *explorer, unsigned char *bytes, size_t n);
 uint32_t li_private_explore_http(li_invocation *invocation, const char *method, const char *host, const char *where, uint32_t possible);

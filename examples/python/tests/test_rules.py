@@ -11,7 +11,7 @@ import boto3
 import botocore
 import moto
 import pytest
-from lambdainvoke import Error, FunctionError, NotFound
+from lambdainvoke import Engine, Error, FunctionError, NotFound, findings
 
 RULES = json.loads((Path(__file__).parents[3] / "tests/data/rules.json").read_text("utf-8"))
 
@@ -28,7 +28,13 @@ def handler(event, context):
     return {"statusCode": 200, "body": json.dumps(dict(os.environ))}
 
 
-def load(engine, tmp_path, name, **options):
+def run_as_named(event, context):
+    if context.function_name.startswith("Failing"):
+        raise RuntimeError("it fails")
+    return {"batchItemFailures": [{"itemIdentifier": "1"}]} if context.function_name == "Reporting" else None
+
+
+def load(engine, tmp_path, name, handler=handler, **options):
     template = RULES["templates"][name]
     (tmp_path / f"{name}.json").write_text(json.dumps(template))
     handlers = {name: handler for name, one in template["Resources"].items() if one["Type"].endswith("Function")}
@@ -74,7 +80,14 @@ def test_requests(case, app):
 
 
 @cases("variables")
-def test_variables(case, app):
+def test_variables(case, app, monkeypatch):
+    for name in case.get("process", []):
+        monkeypatch.setenv(name, "invented")
+    check_variables(case, app)
+    assert all(name in os.environ for name in case.get("process", []))
+
+
+def check_variables(case, app):
     variables = json.loads(app[case["function"]].invoke({})["body"])
     for name, pattern in case["variables"].items():
         assert name not in variables if pattern is None else re.fullmatch(pattern, variables[name]), name
@@ -88,6 +101,39 @@ def test_settle(case, app):
     with raising(case):
         app.settle()
     assert len(app.runs) == case["runs"]
+
+
+@cases("reports")
+def test_reports(case, lambda_engine, tmp_path):
+    app = load(lambda_engine, tmp_path, case["template"], run_as_named)
+    warnings = list(app.warnings)
+    findings.take()
+    if "stream" in case:
+        app[case["stream"]].put({})
+    elif "send" in case or "queue" in case:
+        app[case.get("send") or case["queue"]].send({})
+    if "advanceDays" in case:
+        app.advance(days=case["advanceDays"])
+    if "forgetsSettle" not in case:
+        app.settle()
+    found = app.losses
+    lambda_engine.close()
+    losses = [case["loss"]] if "loss" in case else []
+    for texts in found, app.losses, findings.take().values():
+        assert len(texts) == len(losses) and all(loss in text for loss, text in zip(losses, texts)), texts
+    report = lambda_engine.report()
+    assert all(part in report for part in losses + case.get("report", [])), report
+    assert not any(part in report for part in case.get("notInReport", [])), report
+    assert app.warnings == warnings
+
+
+def test_the_advised_call_connects_a_queue_outside_the_template(lambda_engine, tmp_path):
+    with Engine() as first:
+        assert 'engine.queue("orders").arn' in " ".join(load(first, tmp_path, "outside").warnings)
+    app = load(lambda_engine, tmp_path, "outside", parameters={"Queue": lambda_engine.queue("orders").arn})
+    lambda_engine.queues["orders"].send("7")
+    app.settle()
+    assert len(app.runs) == 1
 
 
 def send(service, operation, members, fails=False):
@@ -128,7 +174,7 @@ def test_values(case, lambda_engine, tmp_path):
         load(lambda_engine, tmp_path, case["earlier"])
     app = load(lambda_engine, tmp_path, case["template"], parameters=case.get("parameters"))
     assert app.warnings == []
-    test_variables(case | {"function": "Show"}, app)
+    check_variables(case | {"function": "Show"}, app)
 
 
 DESCRIBE_FILES = """

@@ -27,6 +27,11 @@ __tracebackhide__ = True
 Permissions = Literal["warn", "enforce", "enforce-all", "off"]
 _NOT_NOTED = ("AWS::IAM::", "AWS::Logs::LogGroup")
 _IS_IRRELEVANT = "it does not affect function invocations"
+_CALLS = {
+    "Queue": 'engine.queue("NAME").arn',
+    "Stream": 'engine.stream("NAME").arn',
+    "Table": 'engine.table_stream("NAME").stream_arn',
+}
 _IS_FOREIGN_LAYER = "is not in this template, so the function runs without it"
 
 
@@ -127,6 +132,7 @@ class App:
             "NoAuthorizers": not authorizers,
             "Permissions": permissions,
             "LocalEvents": True,
+            "Calls": _CALLS,
             "Emulator": "in-process" if moto.is_active() else "",
         }
         written = bridge.converse({"Read": settings}, core.region)
@@ -252,6 +258,11 @@ class App:
     def runs(self) -> list[Run]:
         """The runs of all functions of the engine, in the order in which they began."""
         return self.engine.runs
+
+    @property
+    def losses(self) -> list[str]:
+        """The work that the engine has lost. It is not in `warnings`."""
+        return self.engine.losses
 
     def together(self, *requests: Callable[[], Any]) -> list[Any]:
         return self.engine.together(*requests)

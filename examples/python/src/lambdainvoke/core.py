@@ -14,7 +14,21 @@ from contextlib import ExitStack, closing, nullcontext
 from types import FrameType
 from typing import Any, Callable, ContextManager, Mapping, NamedTuple
 
-from . import children, clock, executor, hangs, hooks, loggers, loops, moto, powertools, sdk, surroundings, threads
+from . import (
+    children,
+    clock,
+    executor,
+    findings,
+    hangs,
+    hooks,
+    loggers,
+    loops,
+    moto,
+    powertools,
+    sdk,
+    surroundings,
+    threads,
+)
 from ._lambdainvoke import ffi, lib
 from .activity import current, list_open_engines, need_no_handler, open_engines, scheduled
 from .bridge import Bridge
@@ -101,7 +115,7 @@ class Core:
         else:
             check(lib.li_clock_virtual_new(ffi.NULL, new_struct("li_clock_virtual_options", wall_ms=start_ms), made))
         self.clock = made[0]
-        self.history = History(self.now_ms())
+        self.history = History(self.now_ms(), self._list_waiting)
         self._start_ns = self.known_date_ns = self.now_ms() * 1_000_000
         self.last_date_ns = 0  # the latest reading of the date in Python; see clock.py
         try:
@@ -136,6 +150,7 @@ class Core:
 
     def open(self) -> CData:
         """The C engine is created on first use, because a fixture usually starts moto after it has got the engine."""
+        self.history.mark_recent()
         if self.handle:
             return self.handle
         if not self.clock:
@@ -159,6 +174,7 @@ class Core:
         fill(options, logger=self._logger, region=self.chosen_region or "us-east-1", account=account)
         attempt(lib.li_engine_new, made, options)
         self.handle = made[0]
+        lib.li_private_test_listen(self.handle, lib.lambdainvoke_noticed, user)
         attempt(lib.li_services_add, self.handle)
         attempt(lib.li_durable_add, self.handle)
         self.set("durable.shift_times", 0)
@@ -176,6 +192,7 @@ class Core:
             return change(self)
         with closing(Core(0, None, None, "000000000000", frozenset())) as trial:
             change(trial)
+        trial.history.begin_report()  # a failed test is not to show it
         self._postponed.append(change)
 
     def set(self, name: str, value: int) -> None:
@@ -279,6 +296,20 @@ class Core:
         """The warning is given when control returns to the test, because a filter may turn it into an exception."""
         self._warnings.append(text)
         self.history.notes.append(f"Warning: {text}")
+
+    def _list_waiting(self) -> list[str]:
+        """The report's lines about the work that has not run yet."""
+        found: list[tuple[str, str, bool]] = []
+        if self.handle:
+            lib.li_private_test_each_waiting(self.handle, lib.lambdainvoke_waiting, ffi.new_handle(found))
+        lines = []
+        for name, what, is_pending in found:
+            definition = self.definitions.get(name.partition(":")[0])
+            who = definition.logical_id if definition else name or "The engine"
+            lines.append(f"{who} has {'pending work: ' if is_pending else ''}{what}.")
+        if not self.is_real and any(is_pending for _, _, is_pending in found):
+            lines.append("Pending work runs when the test calls settle().")
+        return lines
 
     def note_input(self, text: str) -> None:
         self.n_inputs += current() is None
@@ -422,6 +453,8 @@ class Core:
         self.raise_failure()
 
     def _free(self) -> None:
+        if self.handle:
+            self.history.end()
         if not self.is_real:
             self.scheduler.close()
         is_stopped = (
@@ -488,6 +521,26 @@ def _count_own_frames() -> int:
 def lambdainvoke_answered(user: CData, answer: CData) -> None:
     body = read_or_text(ffi.unpack(answer.body, answer.body_len)) if answer.body != ffi.NULL else None
     ffi.from_handle(user).append(Answer(ffi.string(answer.verdict).decode(), answer.status, body, answer.n_matched))
+
+
+@extern
+def lambdainvoke_noticed(user: CData, what: int, key: CData, text: CData) -> None:
+    """The work that close() discards is no loss."""
+    engine: Core = ffi.from_handle(user)
+    if engine.history.has_ended:
+        return
+    line = ffi.string(text).decode(errors="replace")
+    if what == lib.LI_PRIVATE_HEAR_NOTE:
+        engine.note(line)
+        return
+    engine.history.add_loss(line)
+    if what == lib.LI_PRIVATE_HEAR_LOSS:
+        findings.print_loss(ffi.string(key).decode(errors="replace"), line)
+
+
+@extern
+def lambdainvoke_waiting(found: CData, function: CData, what: CData, is_pending: int) -> None:
+    ffi.from_handle(found).append((text_of(function), text_of(what), bool(is_pending)))
 
 
 @extern

@@ -276,8 +276,13 @@ class Engine:
         """The runs of all handlers, in the order in which they began."""
         return list(self._core.history.runs)
 
+    @property
+    def losses(self) -> list[str]:
+        """The work that was lost, such as an event that has failed for good and has no destination. It has the first 1,000 losses."""
+        return list(self._core.history.losses)
+
     def report(self) -> str:
-        """The failed runs and a timeline, as a failed test shows them."""
+        """The failed runs, the handlers' output, a timeline, and lost and pending work, as a failed test shows them."""
         return self._core.history.report()
 
     # ---- time
@@ -293,6 +298,7 @@ class Engine:
         self._core.advance(days=days, hours=hours, minutes=minutes, seconds=seconds)
         if lib.li_explore_step(self._core.open()):
             self._core.advance()
+        lib.li_private_test_find_expired(self._core.open())
 
     def settle(self, *, max_runs: int | None = None) -> None:
         """Let time pass until nothing is pending. Schedules fire meanwhile, but do not count, and neither do durable executions that only
@@ -324,7 +330,7 @@ class Engine:
         if kind is not None:
             self._core.failure = None
         has_plugin = "PYTEST_CURRENT_TEST" in os.environ  # which shows the report
-        if isinstance(error, Exception) and self._core.history.runs and not has_plugin:
+        if isinstance(error, Exception) and self._core.handle and not has_plugin:
             error.add_note("\n" + self.report())
         self.close()
 

@@ -95,7 +95,7 @@ class Environment:
         own = {**self._attributes.get("Environment", {}).get("Variables", {}), **self.function.more_variables}
         self._given_variables = (defaults, own)
         regions = self.engine.move.list_region_variables() if self.engine.move else {}
-        self._variables = Variables(defaults, regions | own)
+        self._variables = Variables(defaults, regions | own, self.engine.uses_network)
         level = _LEVELS.get({**self.lambda_variables, **own}.get("AWS_LAMBDA_LOG_LEVEL", "").upper(), logging.WARNING)
         self.loggers = loggers.Loggers(level if self.is_isolated else None, self.is_isolated)
 
@@ -130,7 +130,7 @@ class Environment:
             **self.lambda_variables,
         }
         if not self.is_strict:
-            return IsolatedVariables(defaults, own | given)
+            return IsolatedVariables(defaults, own | given, uses_network)
         return StrictVariables(defaults, self._default_variables | own | given, uses_network)
 
     def import_handler(self) -> None:

@@ -18,7 +18,23 @@ from .explorer import get_explorer
 from .native import Document, Writer, check
 
 __tracebackhide__ = True
-_BRIEF = reprlib.Repr()
+
+
+class _Brief(reprlib.Repr):
+    def repr_instance(self, x: Any, level: int) -> str:
+        """The conditions of boto3's DynamoDB have no repr of their own."""
+        if type(x).__module__ != "boto3.dynamodb.conditions":
+            return super().repr_instance(x, level)
+        if not hasattr(x, "get_expression"):
+            return str(getattr(x, "name", type(x).__name__))
+        if level <= 0:
+            return "..."
+        expression = x.get_expression()
+        values = [self.repr1(value, level - 1) for value in expression["values"]]
+        return str(expression["format"].format(*values, operator=expression["operator"]))
+
+
+_BRIEF = _Brief()
 _BRIEF.maxstring = _BRIEF.maxother = 80
 _event_names: dict[str, str] = {}  # botocore's, by their old names
 _loaders: dict[str | None, Any] = {}  # botocore's, by their search path

@@ -1,5 +1,5 @@
 """Collects what works in a test and would fail on AWS. A finding is in app.warnings, and is printed once when the process ends. The pytest
-plugin prints it in its summary instead."""
+plugin prints it in its summary instead. Lost work and refused calls are printed in the same way, but are no warnings."""
 
 from __future__ import annotations
 
@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 __tracebackhide__ = True
 PREFIX = "This would fail on AWS: "  # as the library writes it
 _UNCERTAIN_PREFIX = "This might fail on AWS: "
+_LOSS_PREFIX = "Work was lost: "
+_REFUSAL_PREFIX = "A call was refused: "
 _MARK = "would fail on AWS"  # in each warning about a template that is a finding
 _KEPT = 1000  # of each kind
 
@@ -40,6 +42,15 @@ def _keep(kind: str, key: str, text: str) -> None:
     if key not in _found and _n_found[kind] < _KEPT:
         _n_found[kind] += 1
         _found[key] = text
+
+
+def print_loss(key: str, text: str) -> None:
+    _keep("loss", key, _LOSS_PREFIX + text)
+
+
+def print_refusal(text: str) -> None:
+    """A handler may catch the error, and its test may then pass."""
+    _keep("refusal", text, _REFUSAL_PREFIX + text)
 
 
 class Findings:
@@ -100,7 +111,7 @@ def take() -> dict[str, str]:
 
 def format_findings(texts: Collection[str]) -> str:
     sections = []
-    for prefix in PREFIX, _UNCERTAIN_PREFIX:
+    for prefix in PREFIX, _UNCERTAIN_PREFIX, _LOSS_PREFIX, _REFUSAL_PREFIX:
         own = [text.removeprefix(prefix).replace("\n", "\n  ") for text in texts if text.startswith(prefix)]
         if own:
             sections.append(prefix.rstrip() + "\n  " + "\n\n  ".join(own))

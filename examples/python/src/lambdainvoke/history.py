@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import itertools
 import re
 import textwrap
 import traceback
-from collections import deque
+import weakref
+from collections import Counter, deque
 from contextlib import ExitStack
 from datetime import timedelta
-from typing import NamedTuple
+from typing import Callable, NamedTuple
 
 from .frames import is_own_file
 from .runs import Record
@@ -16,14 +18,16 @@ from .runs import Record
 KEPT = 100_000  # runs, and entries of the timeline; the oldest go first
 TIMELINE_LINES = 40
 FAILURES_SHOWN = 30
-OUTPUT_LINES = 60
+OUTPUT_LINES = 60  # of a failed run, and of the other runs of a function together
+LOSSES_KEPT = 1000  # the first ones
+_NO_RUN = "No handler has run."
 _OTHER_CLOCKS = (
     "Note: Native code and servers, such as pydantic and Redis, have the real clock. If a date is wrong for them, give the engine "
     'start="now". Their timeouts do not pass with virtual time.'
 )
 _REQUEST_ID = re.compile("[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
-_recent: deque[History] = deque(maxlen=8)  # those with news since the test began
+_recent: deque[History] = deque(maxlen=8)  # those that the current test has used
 
 
 def _one_line(text: str, width: int = 160) -> str:
@@ -49,13 +53,17 @@ def _format_exception(error: BaseException) -> str:
     return "".join(whole.format())
 
 
+def _format_output(lines: list[str]) -> str:
+    return "\n".join(_one_line(line.expandtabs(2), 1000) for line in _shorten(lines, OUTPUT_LINES))
+
+
 def _describe_failure(run: Record) -> str:
     trace = (
         _format_exception(run.exception)
         if run.exception
         else "".join(map(str, (run.error or {}).get("stackTrace") or []))
     )
-    output = "\n".join(_one_line(line.expandtabs(2), 1000) for line in _shorten(run.log.splitlines(), OUTPUT_LINES))
+    output = _format_output(run.log.splitlines())
     is_explained = run.exception is not None and not str((run.error or {}).get("errorType")).startswith("Runtime.")
     trace = "\n".join(
         _one_line(line, 1000) for line in [*trace.splitlines(), *([] if is_explained else ["It " + run.describe()])]
@@ -78,34 +86,55 @@ def _describe_entry(what: Record | _End | str) -> str:
 
 
 class History:
-    def __init__(self, start_ms: int) -> None:
+    def __init__(self, start_ms: int, list_waiting: Callable[[], list[str]]) -> None:
+        """list_waiting is a method of the engine, which a history must not keep alive."""
         self.runs: deque[Record] = deque(maxlen=KEPT)
         self.notes: list[str] = []  # about the template
+        self.losses: list[str] = []
+        self.has_ended = False
         self.has_other_clocks = False  # a handler has used a server, or has failed in native code
         self._start_ms = start_ms
         self._entries: deque[tuple[int, Record | _End | str]] = deque(maxlen=KEPT)
-        self._is_recent = False
+        self._recent_losses: deque[str] = deque(maxlen=LOSSES_KEPT)
+        self._list_waiting = weakref.WeakMethod(list_waiting)
+        self._waiting: list[str] = []  # when it was last read
         self._is_pinned = False
+
+    def _read_waiting(self) -> list[str]:
+        list_waiting = self._list_waiting()
+        if list_waiting is not None and not self.has_ended:
+            self._waiting = list_waiting()
+        return self._waiting
+
+    def end(self) -> None:
+        """The engine is about to be closed, which may happen before the report is written."""
+        self._read_waiting()
+        self.has_ended = True
+
+    def add_loss(self, text: str) -> None:
+        self._recent_losses.append(text)
+        if len(self.losses) < LOSSES_KEPT:
+            self.losses.append(text)
 
     def pin_note(self, note: str, cleanups: ExitStack) -> None:
         """Each test that fails while the engine is open shows the report, even if nothing has run."""
         self.notes.insert(0, note)
         self._is_pinned = True
         cleanups.callback(setattr, self, "_is_pinned", False)
-        self._mark_recent()
+        self.mark_recent()
 
     def add(self, at_ms: int, what: Record | str) -> None:
         self._add_entry(at_ms, what if isinstance(what, Record) else what[:2000])
         if isinstance(what, Record):
             self.runs.append(what)
 
-    def _mark_recent(self) -> None:
-        if not self._is_recent:
-            self._is_recent = True
+    def mark_recent(self) -> None:
+        """The current test has used the engine, so it shows the report if it fails."""
+        if self not in _recent:
             _recent.append(self)
 
     def _add_entry(self, at_ms: int, what: Record | _End | str) -> None:
-        self._mark_recent()
+        self.mark_recent()
         self._entries.append((at_ms, what))
 
     def add_end(self, at_ms: int, run: Record) -> None:
@@ -151,18 +180,38 @@ class History:
         ]
         return texts + ([f"{n_left} later failures are not shown; engine.runs has them."] if n_left else [])
 
+    def _list_outputs(self) -> list[str]:
+        """What the runs without a failure have printed, because a handler may catch an error. Equal outputs are shown once."""
+        logs: dict[str, Counter[str]] = {}  # by function
+        for _, what in self._entries:
+            if isinstance(what, Record) and what.log and not what.has_failed():
+                logs.setdefault(what.function, Counter())[what.log] += 1
+        texts = []
+        for function, counts in itertools.islice(logs.items(), FAILURES_SHOWN):
+            lines: list[str] = []
+            for log, n in counts.items():
+                lines += log.splitlines()
+                if n > 1:
+                    lines.append(f"... the same in {n} runs")
+            texts.append(f"Output of {function}:\n{textwrap.indent(_format_output(lines), '  ')}")
+        if len(logs) > FAILURES_SHOWN:
+            texts.append(f"The output of {len(logs) - FAILURES_SHOWN} more functions is not shown; engine.runs has it.")
+        return texts
+
     def report(self) -> str:
         timeline = ["Timeline (virtual time since the start):", *self._list_timeline()] if self._entries else []
+        if timeline and not any(isinstance(what, Record) for _, what in self._entries):
+            timeline.append(_NO_RUN)
+        losses = [f"Lost: {_one_line(text, 1000)}" for text in _shorten(list(self._recent_losses), 10)]
         notes = _shorten(self.notes, 10) + ([_OTHER_CLOCKS] if self.has_other_clocks else [])
-        return "\n\n".join(filter(None, [*self._list_failures(), "\n".join(timeline), "\n".join(notes)]))
+        lists = map("\n".join, [timeline, losses, _shorten(self._read_waiting(), 10), notes])
+        return "\n\n".join(filter(None, [*self._list_failures(), *self._list_outputs(), *lists])) or _NO_RUN
 
     def begin_report(self) -> None:
         """The next report has only what happens from now on."""
         self._entries.clear()
-        if self._is_pinned:
-            return
-        self._is_recent = False
-        if self in _recent:
+        self._recent_losses.clear()
+        if self in _recent and not self._is_pinned:
             _recent.remove(self)
 
 

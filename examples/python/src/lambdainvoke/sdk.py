@@ -19,7 +19,7 @@ from contextlib import nullcontext
 from typing import TYPE_CHECKING, Any, Awaitable, Callable, ContextManager, Iterator
 from urllib.parse import parse_qs, unquote, urlsplit
 
-from . import api, clock, credentials, hooks, moto, network, permissions, private
+from . import api, clock, credentials, findings, hooks, moto, network, permissions, private
 from ._lambdainvoke import ffi, lib
 from .activity import current, list_engines, open_engines
 from .errors import Error
@@ -206,6 +206,7 @@ class _Call:
         )
         if engine is not None:
             engine.note(str(error))
+        findings.print_refusal(str(error))
         raise error from None
 
     def _ask(self, engine: Core | None) -> object:

@@ -36,6 +36,7 @@ def settle(engine: Core, max_runs: int | None) -> None:
             engine.settling.run()
             if lib.li_explore_step(engine.open()):
                 engine.settling.run()
+        lib.li_private_test_find_expired(engine.open())
     finally:
         engine.settling, engine.n_inputs = None, 0
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 from typing import Any, NamedTuple
 
@@ -32,6 +33,14 @@ _TRACE, _REGION, _DEFAULT_REGION = map(_environ.encodekey, ("_X_AMZN_TRACE_ID", 
 _passed_names = frozenset(map(_environ.encodekey, _OF_THE_MACHINE.split()))
 _passed_prefixes = tuple(map(_environ.encodekey, _OF_TOOLS))
 _login_prefixes = tuple(map(_environ.encodekey, _OF_A_LOGIN))
+
+
+def _list_secrets() -> list[object]:
+    names = itertools.takewhile(bool, map(lib.li_private_secret_variable, itertools.count()))
+    return [_environ.encodekey(text_of(name)) for name in names]
+
+
+_secrets = _list_secrets()
 
 
 class LambdaVariables(NamedTuple):
@@ -70,12 +79,14 @@ def _put(variables: dict[Any, Any]) -> None:
 
 
 class Variables:
-    """Those of a handler that is a function object. It sees the test's variables, and the test sees its changes of those."""
+    """Those of a handler that is a function object. It sees the test's variables, and the test sees its changes of those.
+    It gets the developer's tokens for AWS only after use_network()."""
 
-    def __init__(self, defaults: dict[str, str], own: dict[str, str]) -> None:
+    def __init__(self, defaults: dict[str, str], own: dict[str, str], uses_network: bool) -> None:
         """The test's values take precedence over `defaults`, and `own` takes precedence over both."""
         self._defaults = _encode(defaults)
         self._own = _encode(own)
+        self._hidden = [] if uses_network else _secrets
         self._outside: dict[object, object] | None = None  # the test's variables, for which the next two were computed
         self._changes: dict[object, object] = {}
         self._saved: dict[object, object] = {}
@@ -88,7 +99,7 @@ class Variables:
         changes = {name: value for name, value in self._defaults.items() if name not in _stored}
         if _REGION in changes and _DEFAULT_REGION in _stored:
             changes[_REGION] = _stored[_DEFAULT_REGION]
-        return changes | self._own
+        return changes | {name: None for name in self._hidden if name in _stored} | self._own
 
     def enter(self) -> None:
         if _stored != self._outside:
@@ -121,7 +132,7 @@ class StrictVariables(IsolatedVariables):
     """The handler does not see the test's variables."""
 
     def __init__(self, defaults: dict[str, str], own: dict[str, str], uses_network: bool) -> None:
-        super().__init__(defaults, own)
+        super().__init__(defaults, own, uses_network)
         self._prefixes = _passed_prefixes + (_login_prefixes if uses_network else ())
 
     def _list_changes(self) -> dict[object, object]:
