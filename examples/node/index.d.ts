@@ -307,6 +307,8 @@ export interface App extends Resources {
   readonly skipped: Array<{ logicalId: string; type: string; reason: string }>
   /** Problems of the template, and what would fail on AWS. It grows while functions run. */
   readonly warnings: string[]
+  /** The work that the engine has lost. It is not in `warnings`. */
+  readonly losses: string[]
 }
 
 export interface EngineOptions {
@@ -379,7 +381,9 @@ export class Engine {
   readonly now: Date
   readonly region: string
   readonly account: string
-  /** The failed runs and the timeline, as a failed test shows them. */
+  /** The work that was lost, such as an event that has failed for good and has no destination. It has the first 1,000 losses. */
+  readonly losses: string[]
+  /** The failed runs, the handlers' output, the timeline, and lost and pending work, as a failed test shows them. */
   report(): string
   close(): void
   [Symbol.dispose](): void

@@ -62,6 +62,16 @@ static void hear_fault(void *self, int32_t level, const char *line, size_t len)
         heard(self, "fault", line, len);
 }
 
+static void hear_test(void *user, int32_t what, const char *key, const char *text)
+{
+    static const char *const kinds[] = { "note", "loss", "injected loss" };
+
+    push_text(kinds[what]);
+    push_text(text);
+    push_text(key);
+    callback_call(user, 3);
+}
+
 static const li_logger_ops fault_logger = { sizeof(li_logger_ops), 1, 0, "faults", hear_fault };
 
 /* ---- calls from JavaScript */
@@ -86,6 +96,7 @@ static li_status equip(world *w, li_slice hosts, li_error *err)
     li_executor executor = { &javascript_executor, w };
     li_status status = li_services_add(w->engine, err);
 
+    li_private_test_listen(w->engine, hear_test, w->heard);
     options.flags = LI_API_ADMIN;
     options.allowed_hosts = hosts;
     if (status == LI_OK)
@@ -165,6 +176,7 @@ CALL(close_engine, "close")
     world *w = pointer(0);
     li_status status;
 
+    li_private_test_listen(w->engine, NULL, NULL);
     li_engine_run_until_idle(w->engine, NULL);
     status = li_api_free(w->api);
     if (status == LI_OK) {
@@ -360,6 +372,37 @@ CALL(pending, "pending")
 
     push_list();
     li_engine_pending(w->engine, list_pending, NULL);
+}
+
+static void list_waiting(void *user, const char *function, const char *what, int32_t is_pending)
+{
+    list_pending(user, function, what);
+    append_number(is_pending);
+}
+
+/* (engine): [function, what, is pending, function, …] */
+CALL(waiting, "waiting")
+{
+    const world *w = pointer(0);
+
+    push_list();
+    li_private_test_each_waiting(w->engine, list_waiting, NULL);
+}
+
+/* (engine) */
+CALL(find_expired, "findExpired")
+{
+    const world *w = pointer(0);
+
+    li_private_test_find_expired(w->engine);
+}
+
+/* (): the names of the environment variables that handlers do not get */
+CALL(secrets, "secrets")
+{
+    push_list();
+    for (size_t i = 0; li_private_secret_variable(i); i++)
+        append_text(li_private_secret_variable(i));
 }
 
 /* (engine): says where Lambda has stopped a recursive loop since the previous call, or is undefined */

@@ -34,12 +34,17 @@ function open(t) {
   return { engine, folder }
 }
 
-function loadInto({ engine, folder }, name, options) {
+async function runAsNamed(event, { functionName }) {
+  if (functionName.startsWith('Failing')) throw new Error('it fails')
+  return functionName === 'Reporting' ? { batchItemFailures: [{ itemIdentifier: '1' }] } : null
+}
+
+function loadInto({ engine, folder }, name, options, fake = handler) {
   const template = rules.templates[name]
   const functions = Object.keys(template.Resources).filter(id => template.Resources[id].Type.endsWith('Function'))
   const path = join(folder, `${name}.json`)
   writeFileSync(path, JSON.stringify(template))
-  return engine.load(path, { handlers: Object.fromEntries(functions.map(id => [id, handler])), ...options })
+  return engine.load(path, { handlers: Object.fromEntries(functions.map(id => [id, fake])), ...options })
 }
 
 const load = (t, name, options) => loadInto(open(t), name, options)
@@ -82,7 +87,48 @@ async function checkVariables({ function: id = 'Show', variables }, app) {
   }
 }
 
-each('variables', checkVariables)
+each('variables', async (one, app) => {
+  const names = one.process ?? []
+  for (const name of names) process.env[name] = 'invented'
+  await checkVariables(one, app)
+  for (const name of names) {
+    assert.equal(process.env[name], 'invented')
+    delete process.env[name]
+  }
+})
+
+for (const one of rules.reports) {
+  test(`reports: ${one.name}`, async t => {
+    const app = await loadInto(open(t), one.template, {}, runAsNamed)
+    const warnings = [...app.warnings]
+    if (one.send) app.functions[one.send].send({})
+    if (one.queue) app.queues[one.queue].send('{}')
+    if (one.stream) app.streams[one.stream].put('{}')
+    if (one.advanceDays) await app.advance({ days: one.advanceDays })
+    if (!one.forgetsSettle) await app.settle()
+    const found = app.losses
+    app.engine.close()
+    assert.deepEqual(app.losses, found)
+    const [losses, report] = [one.loss ? [one.loss] : [], app.engine.report()]
+    assert.deepEqual(
+      app.losses.map(text => (text.includes(one.loss) ? one.loss : text)),
+      losses
+    )
+    for (const part of [...losses, ...(one.report ?? [])]) assert.ok(report.includes(part), report)
+    for (const part of one.notInReport ?? []) assert.ok(!report.includes(part), report)
+    assert.deepEqual(app.warnings, warnings)
+  })
+}
+
+test('the advised calls connect the sources outside the template', async t => {
+  assert.match((await load(t, 'outside')).warnings.join(), /engine\.queue\('orders'\)\.arn/)
+  const place = open(t)
+  const queue = place.engine.queue('orders')
+  const app = await loadInto(place, 'outside', { parameters: { Queue: queue.arn } })
+  queue.send('7')
+  await app.settle()
+  assert.equal(app.runs.length, 1)
+})
 
 each('settle', async ({ send, advanceFirst, error, runs }, app) => {
   app.functions[send].send({})

@@ -18,12 +18,13 @@ const { TEXT, checked, need } = require('./options.js')
 const {
   clock: { real },
   hangs,
+  middy,
   patches,
   powertools,
   scope: { currentScenario, outside },
   wasm
 } = require('../process/outer.js')
-const { Findings } = require('../project/findings.js')
+const { Findings, print } = require('../project/findings.js')
 const { describeLoop, prepareReport } = require('./report.js')
 const { remember } = require('./run.js')
 const runner = require('../modules/runner.js')
@@ -32,6 +33,7 @@ const { Source, folderSource, variablesOf } = require('../modules/source.js')
 const { Turns } = require('../explore/turns.js')
 
 const YEAR_S = 366 * 86400
+const MAX_LOSSES = 1000 // the first ones are kept
 const KINDS = {
   functions: 'function',
   queues: 'queue',
@@ -75,7 +77,7 @@ class Engine {
   #open // creates the library's engine in a region and an account
   #folders = [] // see _makeFolder
   #temporaryFolder
-  #searchedFolders = new Set() // for Powertools
+  #searchedFolders = new Set() // for the caches of Powertools and middy
 
   constructor(options = {}) {
     const { realTime = false, start, copyPackages = [] } = checked('Engine', options)
@@ -95,7 +97,7 @@ class Engine {
           this.#environments.get(id).run(handle, payload, requestId, arn, clientContext, tenantId),
         id => this.#environments.get(id).invocation?.timeOut(),
         id => this.#retire(id),
-        (kind, json) => this.#hear(kind, json),
+        (kind, text, key) => this.#hear(kind, text, key),
         region,
         scenario?.explorer,
         account
@@ -115,7 +117,8 @@ class Engine {
     this._findings = new Findings(this._api)
     this._own = own
     this._runs = []
-    this._faults = []
+    this._lines = [] // of the timeline, beside the runs
+    this._losses = []
     this._hasMoved = false // to the region and the account of CDK's stacks
     this._notes = [] // for the report
     this._copyPackages = [...copyPackages]
@@ -291,17 +294,23 @@ class Engine {
   async advance(time = {}) {
     const { days = 0, hours = 0, minutes = 0, seconds = 0 } = checked('advance', time)
     this._watch()
-    return this._driver.advance(Math.round((((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1e9))
+    await this._driver.advance(Math.round((((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1e9))
+    this.#findExpired()
   }
 
   async settle(options = {}) {
     const { maxRuns = 5000 } = checked('settle', options)
     this._watch()
-    return this._driver.settle(maxRuns)
+    await this._driver.settle(maxRuns)
+    this.#findExpired()
   }
 
   get runs() {
     return [...this._runs]
+  }
+
+  get losses() {
+    return [...this._losses]
   }
 
   report() {
@@ -353,18 +362,32 @@ class Engine {
     return (this.#temporaryFolder ??= this._makeFolder())
   }
 
-  _isolatePowertools(source) {
+  _isolateCaches(source) {
     for (const folder of [source.folder, outside(() => process.cwd())]) {
-      if (folder && !this.#searchedFolders.has(folder)) powertools.isolateImported(folder)
+      if (!folder || this.#searchedFolders.has(folder)) continue
       this.#searchedFolders.add(folder)
+      powertools.isolateImported(folder)
+      middy.isolateImported(folder)
     }
+  }
+
+  // Adds a line to the timeline.
+  _note(text) {
+    const at = new Date(this._driver.startMs + this._driver.now() / 1e6)
+    remember(this._lines, { at, text, lastRun: this._runs.at(-1) })
   }
 
   // Has the running test show the report if it fails. explore.js shows that of a scenario.
   _watch(test = runner.currentTest()) {
     if (!test || test === this.#test || this._driver.faults) return
     this.#test = test
-    runner.onFailure(test, this, () => (this._runs.length > 0 || this._hasMoved ? this.report() : ''))
+    runner.onFailure(test, this, () => this.report())
+  }
+
+  // Has queues and streams report the items that they have lost while time has passed.
+  #findExpired() {
+    const { addon, isOpen, world } = this._driver
+    if (isOpen) addon.findExpired(world)
   }
 
   #end(closeDriver) {
@@ -406,16 +429,19 @@ class Engine {
     this.#environments.delete(id)
   }
 
-  #hear(kind, json) {
-    if (kind === 'fault') {
-      const at = new Date(this._driver.startMs + this._driver.now() / 1e6)
-      this._faults.push({ at, text: json, nRunsBefore: this._runs.length })
+  // text is JSON for what is published. Only a loss has a key.
+  #hear(kind, text, key) {
+    if (kind === 'fault' || kind === 'note') {
+      this._note(text)
+    } else if (kind === 'loss' || kind === 'injected loss') {
+      if (this._losses.length < MAX_LOSSES) this._losses.push(text)
+      if (kind === 'loss') print('loss', key, text)
     } else if (kind === 'sns') {
-      const { topic, message } = JSON.parse(json)
+      const { topic, message } = JSON.parse(text)
       const published = this._own.topics.get(String(topic).split(':').at(-1))?._published
       if (published) remember(published, typeof message === 'string' ? message : JSON.stringify(message))
     } else if (kind === 'events') {
-      const event = JSON.parse(json)
+      const event = JSON.parse(text)
       for (const entry of event.Entries ?? [event]) {
         const { EventBusName, bus = EventBusName ?? 'default', Detail, detail = Detail } = entry ?? {}
         const [source, detailType] = [entry?.Source ?? entry?.source, entry?.DetailType ?? entry?.detailType]

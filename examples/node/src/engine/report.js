@@ -1,6 +1,7 @@
 'use strict'
 
-// The text that a failed test shows: each failed run with its stack trace and its output, and a timeline. Also the error for work that never ends.
+// The text that a failed test shows: each failed run with its stack trace, the handlers' output, a timeline, and lost and pending work.
+// Also the error for work that never ends.
 
 const { LambdaError, theirs } = require('./errors.js')
 
@@ -51,15 +52,18 @@ function stackOf(error, depth = 0) {
   return first ? [...lines, `Caused by: ${first}`, ...rest] : lines
 }
 
+const formatLog = lines =>
+  shorten(lines, MAX_LOG_LINES)
+    .map(line => cut(line, 2000))
+    .join('\n')
+
 function describeFailures(runs) {
   const groups = new Map() // runs that failed alike
   for (const run of runs) {
     const problem = problemOf(run)
     if (!problem) continue
     const stack = stackOf(run.exception)
-    const log = shorten(run.log.trimEnd().split('\n'), MAX_LOG_LINES)
-      .map(line => cut(line, 2000))
-      .join('\n')
+    const log = formatLog(run.log.trimEnd().split('\n'))
     const text = [...(stack.length > 0 ? stack : [problem]), ...(log ? ['Output:', indent(log, '  ')] : [])].join('\n')
     const group =
       groups.get(run.function + text) ?? groups.set(run.function + text, { run, text, n: 0 }).get(run.function + text)
@@ -74,6 +78,23 @@ function describeFailures(runs) {
     )
   return groups.size > MAX_FAILURES
     ? [...shown, `${count(groups.size - MAX_FAILURES, 'more failure')} can be found in engine.runs.`]
+    : shown
+}
+
+// What the runs without a failure have printed, because a handler may catch an error. Equal outputs are shown once.
+function describeOutputs(runs) {
+  const logs = new Map() // counts, by function and output
+  for (const run of runs) {
+    if (!run.log || problemOf(run)) continue
+    const counts = logs.get(run.function) ?? new Map()
+    logs.set(run.function, counts.set(run.log, (counts.get(run.log) ?? 0) + 1))
+  }
+  const linesOf = ([log, n]) => [...log.trimEnd().split('\n'), ...(n > 1 ? [`… the same in ${n} runs`] : [])]
+  const shown = [...logs]
+    .slice(0, MAX_FAILURES)
+    .map(([name, counts]) => `Output of ${name}\n${indent(formatLog([...counts].flatMap(linesOf)), '  ')}`)
+  return logs.size > MAX_FAILURES
+    ? [...shown, `The output of ${count(logs.size - MAX_FAILURES, 'more function')} can be found in engine.runs.`]
     : shown
 }
 
@@ -93,12 +114,23 @@ function pendingOf(engine) {
   return [...new Set(all.map(([name, what]) => (name ? `${name}: ${what}` : what)))]
 }
 
+// Unlike pendingOf, this leaves out the mappings whose source is empty.
+function waitingOf(engine) {
+  const flat = engine._driver.addon.waiting(engine._driver.world)
+  const [pending, disabled] = [new Set(), new Set()]
+  for (let i = 0; i < flat.length; i += 3) {
+    const [name, what] = [idOf(engine, flat[i]), flat[i + 1]]
+    if (flat[i + 2]) pending.add(name ? `${name}: ${what}` : what)
+    else disabled.add(`${name} has ${what}`)
+  }
+  return { pending: [...pending], disabled: [...disabled] }
+}
+
 // Pairs of a time and an entry of the timeline, which is a run or a text.
-function listRunsAndFaults(engine) {
-  const entries = engine._runs.map(run => [run.at, run])
-  for (const { at, text, nRunsBefore } of [...engine._faults].reverse())
-    entries.splice(nRunsBefore, 0, [at, `${timeOf(at)}  ${text}`])
-  return entries
+function listRunsAndLines(engine) {
+  const after = new Map([undefined, ...engine._runs].map(run => [run, run ? [[run.at, run]] : []]))
+  for (const { at, text, lastRun } of engine._lines) after.get(lastRun)?.push([at, `${timeOf(at)}  ${text}`])
+  return [...after.values()].flat()
 }
 
 // Reads what only an open engine can tell, and returns a function that writes the report.
@@ -109,7 +141,7 @@ function prepareReport(engine) {
   const queues = [...(isOpen ? engine._own.queues.values() : [])]
     .map(queue => [queue.name, engine._driver.addon.count(queue._handle)])
     .filter(([, n]) => n > 0)
-  const pending = isOpen ? pendingOf(engine) : []
+  const { pending, disabled } = isOpen ? waitingOf(engine) : { pending: [], disabled: [] }
   const now = new Date(engine._driver.wallMs())
   return () => {
     const lost = journal
@@ -121,16 +153,18 @@ function prepareReport(engine) {
         new Date(line.at),
         `${timeOf(new Date(line.at))}  ${idOf(engine, line.fn)}: the event was ${line.step} (${line.why})`
       ])
-    const timeline = [...listRunsAndFaults(engine), ...lost].sort(([a], [b]) => a - b).map(([, entry]) => entry)
+    const timeline = [...listRunsAndLines(engine), ...lost].sort(([a], [b]) => a - b).map(([, entry]) => entry)
     const notes = [...engine._own.functions.values()].flatMap(fn => [fn._source.note, ...fn._notes]).filter(Boolean)
     const section = (title, lines) => (lines.length > 0 ? [`${title}\n${indent(lines.join('\n'), '  ')}`] : [])
     return [
       `lambdainvoke: ${count(engine._runs.length, 'run')} until ${timeOf(now)}`,
       ...describeFailures(engine._runs),
+      ...describeOutputs(engine._runs),
       ...section(
         'Timeline',
         shorten(timeline, MAX_TIMELINE).map(entry => (typeof entry === 'string' ? entry : describeRun(entry)))
       ),
+      ...section('Lost work', shorten(engine._losses, MAX_FAILURES)),
       ...section('Still pending (settle() would go on)', shorten(pending, MAX_TIMELINE)),
       ...section(
         'Queues',
@@ -139,7 +173,12 @@ function prepareReport(engine) {
           MAX_TIMELINE
         )
       ),
-      ...section('Notes', [...engine._notes, ...notes, ...shorten(engine._findings.texts, MAX_FAILURES)])
+      ...section('Notes', [
+        ...engine._notes,
+        ...notes,
+        ...shorten(disabled, MAX_FAILURES),
+        ...shorten(engine._findings.texts, MAX_FAILURES)
+      ])
     ].join('\n\n')
   }
 }

@@ -18,6 +18,7 @@ const { isCopied, readManifest } = require('./packages.js')
 const { noteSource } = require('../process/globals.js')
 const { relyOn } = require('../process/private-apis.js')
 const { callersOf, fileOf } = require('../process/wrap.js')
+const middy = require('../process/middy.js')
 const powertools = require('../process/powertools.js')
 const hooks = require('./resolve.js')
 const { loadingShared, outside, running } = require('../process/scope.js')
@@ -31,6 +32,7 @@ const cachesOfTest = new Map()
 function noteModule(file, module, isOfSandbox) {
   sdkHooks.noteModule(file, module, isOfSandbox)
   powertools.noteModule(file, module)
+  middy.noteModule(file, module)
 }
 
 // Whether Node loads a file as an ES module: its extension decides, or else the "type" of the nearest package.json.

@@ -15,6 +15,7 @@ const hangs = require('./hangs.js')
 const httpPatches = require('./http-patches.js')
 const invokeStore = require('../runtime/invoke-store.js')
 const localTime = require('../time/local-time.js')
+const middy = require('./middy.js')
 const modules = require('../modules/modules.js')
 const powertools = require('./powertools.js')
 const printedFindings = require('./printed-findings.js')
@@ -102,6 +103,7 @@ module.exports = {
   DeployedBuild,
   clock,
   httpPatches,
+  middy,
   modules,
   powertools,
   printedFindings,

@@ -1,23 +1,27 @@
 'use strict'
 
-// Prints each finding once for the process, and the summary of permissions.
+// Prints each finding, loss and refused call once for the process, and the summary of permissions.
 // outer.js loads this file, so that the test files of one worker of jest share it.
 
 const { outside } = require('./scope.js')
 
 const PREFIX = 'This would fail on AWS: ' // as the library writes it
-const UNCERTAIN_PREFIX = 'This might fail on AWS: '
+const OTHER_PREFIXES = {
+  'outside-resource': 'This might fail on AWS: ',
+  loss: 'Work was lost: ',
+  refusal: 'A call was refused: '
+}
 const MAX_FINDINGS = 1000 // of each kind
 const MAX_SUBJECTS = 50 // for each reason, as in the library
 
 const keysByKind = new Map()
 const waiting = []
 
-const prefixOf = kind => (kind === 'outside-resource' ? UNCERTAIN_PREFIX : PREFIX)
+const prefixOf = kind => OTHER_PREFIXES[kind] ?? PREFIX
 
 function print() {
   const all = waiting.splice(0)
-  for (const prefix of [PREFIX, UNCERTAIN_PREFIX]) {
+  for (const prefix of [PREFIX, ...Object.values(OTHER_PREFIXES)]) {
     const texts = all.filter(({ kind }) => prefixOf(kind) === prefix).map(({ text }) => text.replace(/^/gm, '  '))
     if (texts.length > 0) process.stderr.write(`${prefix.trimEnd()}\n${texts.join('\n\n')}\n`)
   }

@@ -138,6 +138,7 @@ module.exports = {
   callersOf,
   fileOf,
   framesOf,
+  isFake,
   isLibrary,
   isLoader,
   isMock,

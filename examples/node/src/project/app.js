@@ -25,6 +25,13 @@ const COLLECTIONS = {
   apis: ['api', 'API']
 }
 
+// For the library's advice about a source that the template does not have.
+const CALLS = {
+  Queue: "engine.queue('NAME').arn",
+  Stream: "engine.stream('NAME').arn",
+  Table: "engine.tableStream('NAME').streamArn"
+}
+
 function describeProblem({ File, Line, Column, Text }) {
   const place = [File && relative('.', File), Line, Column].filter(Boolean).join(':')
   return place ? `${place}: ${Text}` : Text
@@ -62,6 +69,7 @@ async function applyProject(engine, paths, { parameters = {}, authorizers = true
     Parameters: Object.entries(parameters).map(([name, value]) => `${name}=${value}`),
     NoAuthorizers: !authorizers,
     Permissions: permissions,
+    Calls: CALLS,
     Emulator: bridge.emulator && 'server'
   }
   checkHandlers(handlers, await askBridge(bridge, path, { Read }))
@@ -129,6 +137,10 @@ class App {
 
   get runs() {
     return this.engine.runs
+  }
+
+  get losses() {
+    return this.engine.losses
   }
 
   settle(options) {

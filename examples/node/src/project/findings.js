@@ -8,6 +8,9 @@ const { printedFindings } = require('../process/outer.js')
 const { headerOf, targetOf } = require('../sdk/send.js')
 const { findLine } = require('../explore/faults.js')
 
+// This warning explains no failure, because installed packages take the place of such a layer.
+const IS_FOREIGN_LAYER = 'is not in this template, so the function runs without it'
+
 const { PREFIX, prefixOf } = printedFindings
 const print = (kind, key, text) => printedFindings.add(kind, key, text, runner.name === 'Node')
 
@@ -26,7 +29,7 @@ function hasFunctionKey(request) {
 
 // The findings of one engine.
 class Findings {
-  texts = []
+  texts = [] // for the report, with the warnings of the templates
   #api
   #lists = [] // the warnings of each app
   #nRead = 0
@@ -38,9 +41,9 @@ class Findings {
 
   addApp(warnings) {
     this.#lists.push(warnings)
-    for (const text of warnings.filter(each => each.includes('would fail on AWS'))) {
-      this.texts.push(text)
-      print('template', text, text.replace(PREFIX, ''))
+    for (const text of warnings) {
+      if (!text.includes(IS_FOREIGN_LAYER)) this.texts.push(text)
+      if (text.includes('would fail on AWS')) print('template', text, text.replace(PREFIX, ''))
     }
     this.collect()
     this.#isEnforced = this.#read('permissions').IsEnforced
@@ -103,4 +106,4 @@ class Findings {
   }
 }
 
-module.exports = { Findings }
+module.exports = { Findings, print }

@@ -58,7 +58,7 @@ class Environment {
     this.logStream = reserved.AWS_LAMBDA_LOG_STREAM_NAME
     this.variables = this.#makeVariables(settings, reserved)
     patches.apply(globalThis)
-    fn._engine._isolatePowertools(source)
+    fn._engine._isolateCaches(source)
     if (typeof source === 'function') {
       this.#handler = source
       if (!fn.logicalId && process.env.AWS_REGION && !settings.Environment?.Variables?.AWS_REGION)
@@ -165,9 +165,11 @@ class Environment {
   #makeVariables(settings, reserved) {
     const { fn } = this
     const region = (typeof fn._source === 'function' && !fn.logicalId && process.env.AWS_REGION) || fn._engine.region // a test may have set its own
+    const secrets = fn._driver.sdk.isIntercepting ? fn._driver.addon.secrets() : [] // the developer's tokens for AWS
     const variables = Object.assign(
       Object.create(OF_INVOCATION),
       credentials(),
+      Object.fromEntries(secrets.map(name => [name, undefined])),
       !settings.Runtime && { AWS_EXECUTION_ENV: `AWS_Lambda_nodejs${parseInt(process.versions.node)}.x` },
       { LAMBDA_TASK_ROOT: fn._source.folder ?? process.cwd(), _HANDLER: 'index.handler' },
       reserved,

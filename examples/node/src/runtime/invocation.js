@@ -19,6 +19,7 @@ const {
   globals: { runIn },
   hangs,
   httpPatches,
+  middy,
   powertools,
   privateApis,
   scope: { Exit },
@@ -27,6 +28,7 @@ const {
 } = require('../process/outer.js')
 const { Run } = require('../engine/run.js')
 const { noteSharedPackage } = require('../modules/cold-start.js')
+const { isFake } = require('../process/wrap.js')
 const { noteStall } = require('../engine/stalls.js')
 
 const PENDING = 1
@@ -185,6 +187,10 @@ class Invocation {
   }
 
   timeOut() {
+    if (isFake(globalThis.setTimeout) || isFake(globalThis.Date))
+      this.environment.note(
+        "has timed out under the test runner's fake timers, which the engine does not advance. Turn them off, as with vi.useRealTimers(), and use engine.advance()"
+      )
     const seconds = (this.environment.timeoutMs / 1000).toFixed(2)
     this.#cutOff({
       errorType: 'Sandbox.Timedout',
@@ -246,6 +252,7 @@ class Invocation {
       )
     if (this.scope.code) this.environment.fn._source.warnOfMissedMocks()
     powertools.isolatePending()
+    middy.isolatePending()
     if (privateApis.findProblem()) throw new SetupError(privateApis.findProblem())
     const before = httpPatches.snapshot()
     try {

@@ -11,6 +11,7 @@ const {
   scope: { running },
   sdkHooks
 } = require('../process/outer.js')
+const { print } = require('../project/findings.js')
 const { redirect, translateArns } = require('./move.js')
 const { headerOf, send, targetOf } = require('./send.js')
 
@@ -230,9 +231,9 @@ class Sdk {
     if (isForAws ? Object.hasOwn(SERVICES, service) : this.owns(request))
       return toSdk(await aborting(abortSignal, this.#askEngine(service, request)))
     if (isForAws && !this.bridge.emulator) {
-      throw new LambdaError(
-        'LI_E_NOTSUP',
-        `${service} ${operationOf(request)} was not sent to AWS, because a lambdainvoke engine is open. ` +
+      throw this.#refuse(
+        request,
+        'was not sent to AWS, because a lambdainvoke engine is open. ' +
           'The engine answers SQS, SNS, EventBridge, Kinesis and Lambda. Mock this client, give it an endpoint, or call engine.useEmulator(url)'
       )
     }
@@ -240,6 +241,15 @@ class Sdk {
     if (!isForAws && this.#engine) redirect(this.#engine, service, request.headers)
     const forward = async () => toSdk(await aborting(abortSignal, this.bridge.forward(service, request)))
     return this.bridge.watch(service, request, isForAws, isForAws ? forward : () => usual(request))
+  }
+
+  // Returns the error. It is also printed, because a handler may catch it, and its test may then pass.
+  #refuse(request, reason) {
+    const service = serviceOf(request)
+    const text = `${service} ${operationOf(request)} ${reason}`
+    this.#engine?._note(text)
+    print('refusal', `${service} ${namedOperationOf(request) ?? request.method}`, text) // a path may have random IDs
+    return new LambdaError('LI_E_NOTSUP', text)
   }
 
   #unhook() {
@@ -267,10 +277,7 @@ class Sdk {
       body
     )
     if (response.status === 501) {
-      throw new LambdaError(
-        'LI_E_NOTSUP',
-        `${service} ${operationOf(request)} is not implemented by the engine, and was not sent to AWS. Mock this call`
-      )
+      throw this.#refuse(request, 'is not implemented by the engine, and was not sent to AWS. Mock this call')
     }
     return withHeaderObject(response)
   }

@@ -37,6 +37,15 @@ test('vi.setSystemTime applies to a warm handler, and ends', async ({ engine }) 
   expect([mocked, await f.invoke()]).toEqual(['2020-06-01', '2026-01-01'])
 })
 
+test('the report names fake timers as the cause of a timeout', async ({ engine }) => {
+  vi.useFakeTimers()
+  const sleeper = engine.function('f', () => new Promise(resolve => setTimeout(resolve, 500)))
+  const error = await sleeper.invoke().catch(failure => failure)
+  vi.useRealTimers()
+  expect(error.message).toMatch(/timed out/)
+  expect(engine.report()).toMatch(/f has timed out under the test runner's fake timers/)
+})
+
 test('vi.spyOn applies to a CommonJS module that the test has imported, and to TypeScript', async ({ engine }) => {
   const folder = name => new URL(`../shop/src/${name}`, import.meta.url)
   const spies = [
