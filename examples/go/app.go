@@ -133,6 +133,13 @@ func (e *Engine) LoadAll(paths []string, handlers Handlers, config LoadConfig) *
 	return app
 }
 
+// sourceCalls is for the library's advice about a source that the template does not have.
+var sourceCalls = map[string]string{
+	"Queue":  `engine.Queue("NAME").ARN`,
+	"Stream": "that of the stream NAME, after Kinesis's CreateStream with engine.Client()",
+	"Table":  "the StreamArn from a PUT of http://localhost/_lambdainvoke/tables/NAME with engine.Client()",
+}
+
 // apply returns the description of the project, even after an error.
 func (e *Engine) apply(paths []string, config LoadConfig) ([]byte, error) {
 	var parameters []string
@@ -140,6 +147,7 @@ func (e *Engine) apply(paths []string, config LoadConfig) ([]byte, error) {
 		parameters = append(parameters, name+"="+config.Parameters[name])
 	}
 	settings := map[string]any{"Path": paths[0], "MorePaths": paths[1:], "Parameters": parameters, "NoAuthorizers": config.NoAuthorizers, "Permissions": config.Permissions}
+	settings["Calls"] = sourceCalls
 	if e.emulator != nil {
 		settings["Emulator"] = "server"
 	}

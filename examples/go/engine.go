@@ -33,7 +33,8 @@ type Config struct {
 	// Fallback gets the HTTP requests that are neither for the engine nor for the emulator of UseEmulator. Without it, they fail.
 	Fallback http.RoundTripper
 	// Listen is for handlers that create their own clients with config.LoadDefaultConfig. The engine then also listens on a loopback port,
-	// and handlers get its address in AWS_ENDPOINT_URL, which the SDK has read since November 2023.
+	// and handlers get its address in AWS_ENDPOINT_URL, which the SDK has read since November 2023. A client that is created earlier, as in
+	// init, needs the package lambdainvoke/isolate instead.
 	Listen bool
 }
 
@@ -55,6 +56,8 @@ type Engine struct {
 	running   []*attempt
 	sleeping  []*attempt // delayed by Explore, in the order in which they wake
 	runs      []*Run
+	lines     []line // of the timeline, beside the runs
+	losses    []string
 	findings  findings
 	fatal     error // why the test cannot continue
 }
@@ -67,7 +70,7 @@ var (
 // maxIdleSteps limits the timers that one Settle may pass while no handler runs.
 const maxIdleSteps = 1_000_000
 
-// New creates an engine, which is closed when the test ends. If the test has failed, the engine then logs its failed runs.
+// New creates an engine, which is closed when the test ends. If the test has failed, the engine then logs a report.
 func New(t testing.TB) *Engine {
 	t.Helper()
 	return NewWithConfig(t, Config{})
@@ -90,12 +93,16 @@ func NewWithConfig(t testing.TB, config Config) *Engine {
 	t.Cleanup(e.close)
 	_, e.isExplored = t.(*scenario)
 	e.configure(e.open)
+	warnOfIdentity()
+	if err := isolated.add(e); err != nil {
+		t.Fatalf("lambdainvoke: %v", err)
+	}
 	return e
 }
 
 // open creates the library's engine. The caller holds the lock.
 func (e *Engine) open() error {
-	if err := e.native.open(e.config.Region, e.config.Account); err != nil {
+	if err := e.native.open(e.config.Region, e.config.Account, e.hear); err != nil {
 		return err
 	}
 	if s, ok := e.t.(*scenario); ok {
@@ -119,30 +126,15 @@ func (e *Engine) close() {
 	}
 	e.findings.print()
 	e.printPermissions()
-	e.native.close()
-	if e.emulator != nil {
-		e.emulator.transport.CloseIdleConnections()
-	}
 	if e.fatal != nil && !e.t.Failed() && !e.t.Skipped() {
 		e.t.Errorf("lambdainvoke: %v", e.fatal)
 	}
 	if e.t.Failed() {
-		e.logFailures()
+		e.t.Logf("%s", e.report())
 	}
-}
-
-func (e *Engine) logFailures() {
-	e.t.Helper()
-	const shown = 10
-	for _, note := range e.identity.notes {
-		e.t.Logf("%s", note)
-	}
-	failed := slices.DeleteFunc(slices.Clone(e.runs), func(run *Run) bool { return run.Err == nil })
-	for _, run := range failed[:min(len(failed), shown)] {
-		e.t.Logf("%s failed at %s: %v\n%sevent: %.500s", run.Function, run.At.Format(time.DateTime), run.Err, run.Err.(*FunctionError).Stack, run.Event)
-	}
-	if len(failed) > shown {
-		e.t.Logf("%d more runs failed", len(failed)-shown)
+	e.native.close()
+	if e.emulator != nil {
+		e.emulator.transport.CloseIdleConnections()
 	}
 }
 
@@ -207,10 +199,14 @@ func (e *Engine) wait(until time.Duration, isDone func() (bool, error)) error {
 
 // runStep is wait for a step of the test. At its end, Explore may deliver an event of the previous step again.
 func (e *Engine) runStep(until time.Duration, isDone func() (bool, error)) error {
-	if err := e.wait(until, isDone); err != nil || !e.native.endStep() {
-		return err
+	err := e.wait(until, isDone)
+	if err == nil && e.native.endStep() {
+		err = e.wait(until, isDone)
 	}
-	return e.wait(until, isDone)
+	if err == nil {
+		e.native.findExpired()
+	}
+	return err
 }
 
 func (e *Engine) isIdle() bool {
@@ -292,6 +288,13 @@ func (e *Engine) Now() (now time.Time) {
 // Runs returns the runs of all functions, in the order in which they started.
 func (e *Engine) Runs() []Run {
 	return e.runsOf(nil)
+}
+
+// Losses describes the work that was lost, such as an event that has failed for good and has no destination. It has the first 1,000 losses.
+func (e *Engine) Losses() []string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.Clone(e.losses)
 }
 
 func (e *Engine) runsOf(function *Function) (runs []Run) {

@@ -72,10 +72,14 @@ func stopped(t *testing.T, test func(testing.TB, *lambdainvoke.Engine)) *fakeTes
 		reachedEnd <- true
 	}()
 	equal(t, <-reachedEnd, false)
-	for _, cleanup := range fake.cleanups {
+	fake.end()
+	return fake
+}
+
+func (f *fakeTest) end() {
+	for _, cleanup := range f.cleanups {
 		cleanup()
 	}
-	return fake
 }
 
 type order struct{ N int }

@@ -1,6 +1,7 @@
 package lambdainvoke
 
 // This file collects what works in a test and would fail on AWS, and asks the library whether a function's role allows a request.
+// It prints lost work and refused calls in the same way as those findings.
 
 import (
 	"bufio"
@@ -36,6 +37,15 @@ const (
 	uncertainPrefix = "This might fail on AWS: "
 )
 
+// These kinds of findings are the package's own, and are no warnings of an App.
+const (
+	lossKind      = "loss"
+	refusalKind   = "refusal"
+	lossPrefix    = "Work was lost: "
+	refusalPrefix = "A call was refused: "
+	maxOwn        = 1000 // for each engine
+)
+
 var (
 	// The test creates a handler's clients, and its made-up keys stand for the function's. A key in the form of AWS's, such as that of an
 	// assumed role, has other permissions.
@@ -46,17 +56,23 @@ var (
 type finding struct{ Kind, Key, Text, Advice string }
 
 func (f finding) prefix() string {
-	if f.Kind == "outside-resource" {
+	switch f.Kind {
+	case "outside-resource":
 		return uncertainPrefix
+	case lossKind:
+		return lossPrefix
+	case refusalKind:
+		return refusalPrefix
 	}
 	return findingPrefix
 }
 
 // findings has those of one engine.
 type findings struct {
-	apps  []*App
-	all   []finding
-	nRead int // of the library's
+	apps    []*App
+	all     []finding
+	nRead   int // of the library's
+	ownKeys map[string]bool
 }
 
 func (p Permissions) check() error {
@@ -76,10 +92,28 @@ func (f *findings) addApp(app *App) {
 	}
 }
 
+// addOnce adds a loss or a refusal, unless the engine has had its key.
+func (f *findings) addOnce(one finding) {
+	if f.ownKeys == nil {
+		f.ownKeys = map[string]bool{}
+	}
+	if !f.ownKeys[one.Key] && len(f.ownKeys) < maxOwn {
+		f.ownKeys[one.Key] = true
+		f.all = append(f.all, one)
+	}
+}
+
+// refuse notes a call that was not sent, because a handler may ignore its error, and its test may then pass. The caller holds the lock.
+func (e *Engine) refuse(text string) {
+	e.note(text)
+	e.findings.addOnce(finding{Kind: refusalKind, Key: text, Text: text})
+}
+
 // print shows each finding once for the process, even if the test passes.
 func (f *findings) print() {
-	f.printSection(findingPrefix)
-	f.printSection(uncertainPrefix)
+	for _, prefix := range []string{findingPrefix, uncertainPrefix, lossPrefix, refusalPrefix} {
+		f.printSection(prefix)
+	}
 }
 
 func (f *findings) printSection(prefix string) {

@@ -17,6 +17,8 @@ extern li_status goWrite(void *user, char *data, size_t len);
 extern void goText(void *user, char *data, size_t len);
 extern void goVariable(void *user, char *name, char *value, int32_t isDefault);
 extern void goChosen(void *user, size_t index);
+extern void goHeard(void *user, int32_t what, char *key, char *text);
+extern void goWaiting(void *user, char *function, char *what, int32_t isPending);
 
 // These are private exports of the library, which lib/base/private.h describes. No installed header declares them.
 typedef struct li_private_bridge li_private_bridge;
@@ -24,6 +26,14 @@ li_status li_private_bridge_new(li_engine *engine, li_api *api, li_private_bridg
 void li_private_bridge_free(li_private_bridge *bridge);
 li_status li_private_bridge_call(li_private_bridge *bridge, const char *message, const li_writer *reply, li_error *err);
 size_t li_private_s3_find_bucket(const char *host);
+enum { LI_PRIVATE_HEAR_NOTE, LI_PRIVATE_HEAR_LOSS, LI_PRIVATE_HEAR_INJECTED_LOSS };
+typedef void (*li_private_hear)(void *user, int32_t what, const char *key, const char *text);
+void li_private_test_listen(li_engine *engine, li_private_hear hear, void *user);
+void li_private_test_find_expired(li_engine *engine);
+typedef void (*li_private_waiting)(void *user, const char *function, const char *what, int32_t is_pending);
+void li_private_test_each_waiting(li_engine *engine, li_private_waiting each, void *user);
+const char *li_private_find_identity(void);
+const char *li_private_secret_variable(size_t index);
 */
 import "C"
 
@@ -102,7 +112,13 @@ func check(status C.li_status, detail *C.li_error) error {
 	return errors.New(C.GoString(C.li_strerror(status)))
 }
 
-func (n *native) open(region, account string) error {
+// news is a line for the timeline, which may be about lost work.
+type news struct {
+	key, text          string
+	isLoss, isInjected bool // Explore has injected a fault before it
+}
+
+func (n *native) open(region, account string, hear func(news)) error {
 	var clockOptions C.li_clock_virtual_options
 	var options C.li_engine_options
 	var apiOptions C.li_api_options
@@ -125,6 +141,7 @@ func (n *native) open(region, account string) error {
 		status = C.li_engine_new(&engine, &options, detail)
 	}
 	if status == C.LI_OK {
+		C.li_private_test_listen(engine, C.li_private_hear(C.goHeard), n.memory.user(hear))
 		status = C.li_services_add(engine, detail)
 	}
 	if status == C.LI_OK {
@@ -153,8 +170,25 @@ func findCDKIdentity(path string) (region, account string) {
 	return C.GoString(C.li_project_get_cdk_region(project)), C.GoString(C.li_project_get_cdk_account(project))
 }
 
-// close uses li_engine_discard, because a test may end while invocations are unfinished.
+// findIdentity returns where an SDK would find the developer's credentials, or "".
+func findIdentity() string { return C.GoString(C.li_private_find_identity()) }
+
+// listSecretVariables returns the environment variables that give access to AWS without a key.
+func listSecretVariables() (names []string) {
+	for {
+		name := C.li_private_secret_variable(C.size_t(len(names)))
+		if name == nil {
+			return names
+		}
+		names = append(names, C.GoString(name))
+	}
+}
+
+// close uses li_engine_discard, because a test may end while invocations are unfinished. That work is not reported as lost.
 func (n *native) close() {
+	if n.engine != nil {
+		C.li_private_test_listen(n.engine, nil, nil)
+	}
 	C.li_api_free(n.api)
 	C.li_engine_discard(n.engine)
 	C.li_private_bridge_free(n.bridge)
@@ -190,6 +224,25 @@ func (n *native) pendingWork() (work []string) {
 	var s scratch
 	defer s.free()
 	C.li_engine_pending(n.engine, (*[0]byte)(C.goPending), s.user(&work))
+	return work
+}
+
+// findExpired has queues and streams report the items that they have lost while time has passed.
+func (n *native) findExpired() { C.li_private_test_find_expired(n.engine) }
+
+// waitingWork is pending, or else it is a disabled mapping.
+type waitingWork struct {
+	function, what string
+	isPending      bool
+}
+
+// listWaiting leaves out the mappings whose source is empty, unlike pendingWork.
+func (n *native) listWaiting() (work []waitingWork) {
+	var s scratch
+	defer s.free()
+	if n.engine != nil {
+		C.li_private_test_each_waiting(n.engine, C.li_private_waiting(C.goWaiting), s.user(&work))
+	}
 	return work
 }
 
@@ -369,6 +422,18 @@ func goMessage(user unsafe.Pointer, message *C.li_local_message) {
 func goPending(user unsafe.Pointer, function, what *C.char) {
 	work := fromUser[*[]string](user)
 	*work = append(*work, C.GoString(function)+" ("+C.GoString(what)+")")
+}
+
+//export goWaiting
+func goWaiting(user unsafe.Pointer, function, what *C.char, isPending C.int32_t) {
+	work := fromUser[*[]waitingWork](user)
+	*work = append(*work, waitingWork{C.GoString(function), C.GoString(what), isPending != 0})
+}
+
+//export goHeard
+func goHeard(user unsafe.Pointer, what C.int32_t, key, text *C.char) {
+	fromUser[func(news)](user)(news{key: C.GoString(key), text: C.GoString(text),
+		isLoss: what != C.LI_PRIVATE_HEAR_NOTE, isInjected: what == C.LI_PRIVATE_HEAR_INJECTED_LOSS})
 }
 
 //export goWrite

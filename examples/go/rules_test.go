@@ -4,6 +4,7 @@ package lambdainvoke_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-lambda-go/events"
+	"github.com/aws/aws-lambda-go/lambdacontext"
 
 	"lambdainvoke"
 )
@@ -37,6 +39,11 @@ type rule struct {
 	Show, Records                   []string
 	Earlier                         string
 	Parameters                      map[string]string
+	Process                         []string
+	Queue, Stream, Loss             string
+	AdvanceDays                     time.Duration
+	ForgetsSettle                   bool
+	Report, NotInReport             []string
 
 	folder   string
 	handlers lambdainvoke.Handlers
@@ -185,7 +192,79 @@ func TestTheRulesForVariables(t *testing.T) {
 	t.Setenv("AWS_EXECUTION_ENV", "")
 	os.Unsetenv("AWS_EXECUTION_ENV")
 	eachRule(t, "variables", func(t *testing.T, r rule) {
+		for _, name := range r.Process {
+			t.Setenv(name, "invented")
+		}
 		r.checkVariables(t, r.load(lambdainvoke.New(t)).Function(r.Function))
+		for _, name := range r.Process {
+			equal(t, os.Getenv(name), "invented")
+		}
+	})
+}
+
+func runAsNamed() (response events.SQSEventResponse, err error) {
+	if strings.HasPrefix(lambdacontext.FunctionName, "Failing") {
+		return response, errors.New("it fails")
+	}
+	if lambdacontext.FunctionName == "Reporting" {
+		response.BatchItemFailures = []events.SQSBatchItemFailure{{ItemIdentifier: "1"}}
+	}
+	return response, nil
+}
+
+func (r rule) act(t *testing.T, engine *lambdainvoke.Engine, app *lambdainvoke.App) {
+	switch {
+	case r.Send != "":
+		app.Function(r.Send).Send(struct{}{})
+	case r.Queue != "":
+		app.Queue(r.Queue).Send("{}")
+	case r.Stream != "":
+		_, err := engine.Client().Post("http://localhost/_lambdainvoke/streams/"+r.Stream+"/records?key=a", "", strings.NewReader("{}"))
+		must(t, err)
+	}
+	if r.AdvanceDays > 0 {
+		engine.Advance(r.AdvanceDays * 24 * time.Hour)
+	}
+	if !r.ForgetsSettle {
+		engine.Settle()
+	}
+}
+
+func TestTheRulesForReports(t *testing.T) {
+	eachRule(t, "reports", func(t *testing.T, r rule) {
+		for id := range r.handlers {
+			r.handlers[id] = runAsNamed
+		}
+		fake := &fakeTest{TB: t, failed: true}
+		engine := lambdainvoke.New(fake)
+		app := r.load(engine)
+		warnings := slices.Clone(app.Warnings)
+		r.act(t, engine, app)
+		fake.end()
+		equal(t, app.Warnings, warnings)
+		equal(t, len(engine.Losses()), min(len(r.Loss), 1))
+		contains(t, engine.Losses(), r.Loss)
+		contains(t, fake.log, append(r.Report, r.Loss)...)
+		for _, part := range r.NotInReport {
+			if strings.Contains(fake.log, part) {
+				t.Errorf("%q is in: %s", part, fake.log)
+			}
+		}
+	})
+}
+
+func TestTheAdvisedCallConnectsAQueueOutsideTheTemplate(t *testing.T) {
+	eachRule(t, "reports", func(t *testing.T, r rule) {
+		if r.Template != "outside" {
+			return
+		}
+		contains(t, r.load(lambdainvoke.New(t)).Warnings, `engine.Queue("orders").ARN`)
+		engine := lambdainvoke.New(t)
+		queue := engine.Queue("orders")
+		engine.LoadWithParameters(r.folder, r.handlers, map[string]string{"Queue": queue.ARN})
+		queue.Send("7")
+		engine.Settle()
+		equal(t, len(engine.Runs()), 1)
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-lambda-go/lambda"
@@ -112,6 +113,7 @@ func (e *Engine) remove(a *attempt) {
 		process.become(e.running[n-1])
 	} else {
 		process.restore()
+		process.engine.Store(nil)
 		process.Unlock()
 	}
 	e.changed.Broadcast()
@@ -217,6 +219,9 @@ var withoutProfiles = map[string]string{
 	"AWS_EC2_METADATA_DISABLED":   "true",
 }
 
+// secretVariables are removed while a handler runs, unless its function has them.
+var secretVariables = listSecretVariables()
+
 func (e *Engine) environment(a *attempt) map[string]string {
 	env := map[string]string{
 		"AWS_ACCESS_KEY_ID":     "testing",
@@ -241,11 +246,19 @@ var process processState
 
 type processState struct {
 	sync.Mutex
-	undo []func()
+	undo   []func()
+	engine atomic.Pointer[Engine] // whose handler runs; it may be read without the lock
 }
 
 func (p *processState) become(a *attempt) {
 	p.restore()
+	p.engine.Store(a.function.engine)
+	for _, name := range secretVariables {
+		if old, isSet := os.LookupEnv(name); isSet {
+			p.undo = append(p.undo, func() { os.Setenv(name, old) })
+			os.Unsetenv(name)
+		}
+	}
 	for name, value := range a.env {
 		if old, isSet := os.LookupEnv(name); isSet {
 			p.undo = append(p.undo, func() { os.Setenv(name, old) })
@@ -268,8 +281,8 @@ func assign[T any](p *processState, variable *T, value T) {
 }
 
 func (p *processState) restore() {
-	for _, undo := range p.undo {
-		undo()
+	for i := len(p.undo) - 1; i >= 0; i-- {
+		p.undo[i]()
 	}
 	p.undo = nil
 }

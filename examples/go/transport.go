@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -68,8 +69,14 @@ func (e *Engine) roundTrip(request *http.Request) (response *http.Response, err 
 		return emulator.forward(service, request, body)
 	}
 	if !isOurs {
-		return nil, finalError{fmt.Errorf("the engine does not serve %s, and nothing was sent; it serves %s, and UseEmulator or Config.Fallback can serve the rest",
-			orDefault(service, request.URL.Host), strings.Join(services, ", "))}
+		refusal := fmt.Errorf("the engine does not serve %s, and nothing was sent; it serves %s, and UseEmulator or Config.Fallback can serve the rest",
+			orDefault(service, request.URL.Host), strings.Join(services, ", "))
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		if !e.isClosed {
+			e.refuse(refusal.Error())
+		}
+		return nil, finalError{refusal}
 	}
 	if service != "" && header.Get("Authorization") == "" {
 		header.Set("Authorization", e.authorization(service))
@@ -81,6 +88,9 @@ func (e *Engine) roundTrip(request *http.Request) (response *http.Response, err 
 		}
 		target, translated := e.translateARNs(service, request.URL.RequestURI(), body)
 		response, err = e.exchange(request.Context(), orDefault(request.Method, "GET"), target, header, translated)
+		if err == nil && service != "" && response.StatusCode == http.StatusNotImplemented {
+			e.refuse(fmt.Sprintf("the engine does not implement %s %s, and nothing was sent", service, operationOf(request, body)))
+		}
 		if err != nil || header.Get("Origin") == "" {
 			return err
 		}
@@ -93,15 +103,29 @@ func (e *Engine) roundTrip(request *http.Request) (response *http.Response, err 
 	return response, nil
 }
 
-// serve handles a request that came to the port of Config.Listen.
+// operationOf names a request of the SDK. Lambda's operations have only a path.
+func operationOf(request *http.Request, body []byte) string {
+	if target := request.Header.Get("X-Amz-Target"); target != "" {
+		return target[strings.LastIndex(target, ".")+1:]
+	}
+	form, _ := url.ParseQuery(string(body)) // any other body has no Action
+	return orDefault(form.Get("Action"), request.Method+" "+request.URL.Path)
+}
+
+// respondWithError uses a status that the SDK does not retry.
+func respondWithError(w http.ResponseWriter, message string) {
+	w.Header().Set("X-Amzn-ErrorType", "NotImplemented")
+	w.WriteHeader(http.StatusNotImplemented)
+	_ = json.NewEncoder(w).Encode(map[string]string{"message": message})
+}
+
+// serve handles a request that came to the port of Config.Listen, or to that of the package isolate.
 func (e *Engine) serve(w http.ResponseWriter, request *http.Request) {
 	request = request.Clone(request.Context())
 	request.RequestURI, request.URL.Scheme, request.URL.Host = "", "http", request.Host
 	response, err := e.RoundTrip(request)
 	if err != nil {
-		w.Header().Set("X-Amzn-ErrorType", "NotImplemented")
-		w.WriteHeader(http.StatusNotImplemented) // the SDK does not retry this status
-		_ = json.NewEncoder(w).Encode(map[string]string{"message": err.Error()})
+		respondWithError(w, err.Error())
 		return
 	}
 	defer response.Body.Close()

@@ -25,7 +25,7 @@ done
 [ -z "$(gofmt -l .)" ] || { echo 'gofmt would change:' "$(gofmt -l .)"; exit 1; }
 # Compiling the standard library for the race detector is slow, so that is left to the runs that optimize the packages.
 [ "${PACKAGE_OPTIMIZATION:-}" = -O0 ] && race= || race=-race
-go test $race -count=1 || exit 1
+go test $race -count=1 ./... || exit 1
 (cd example && go test -count=1) || exit 1
 sh ../../tests/compat/tools/source.sh 0.3 "$tmp/0.3" || exit 1
 released=$tmp/0.3/examples/go/example
