@@ -129,7 +129,7 @@ func (e *Engine) close() {
 	if e.fatal != nil && !e.t.Failed() && !e.t.Skipped() {
 		e.t.Errorf("lambdainvoke: %v", e.fatal)
 	}
-	if e.t.Failed() {
+	if e.t.Failed() && e.native.isOpen() {
 		e.t.Logf("%s", e.report())
 	}
 	e.native.close()

@@ -157,6 +157,9 @@ func (n *native) open(region, account string, hear func(news)) error {
 	return check(status, detail)
 }
 
+// isOpen is false if open has failed.
+func (n *native) isOpen() bool { return n.bridge != nil }
+
 // findCDKIdentity returns "" for what the stacks do not name. Load reports the errors of a project.
 func findCDKIdentity(path string) (region, account string) {
 	var s scratch
@@ -240,9 +243,7 @@ type waitingWork struct {
 func (n *native) listWaiting() (work []waitingWork) {
 	var s scratch
 	defer s.free()
-	if n.engine != nil {
-		C.li_private_test_each_waiting(n.engine, C.li_private_waiting(C.goWaiting), s.user(&work))
-	}
+	C.li_private_test_each_waiting(n.engine, C.li_private_waiting(C.goWaiting), s.user(&work))
 	return work
 }
 

@@ -4,8 +4,10 @@ package lambdainvoke
 // because they print to that of the test.
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -89,7 +91,31 @@ func (e *Engine) listTimeline() (texts []string) {
 			texts = append(texts, fmt.Sprintf("%s  %s: %.120s", run.At.Format(time.DateTime), run.Function, outcome))
 		}
 	}
+	texts = append(texts, e.listDeliveries()...)
+	n := len(time.DateTime)
+	slices.SortStableFunc(texts, func(a, b string) int { return strings.Compare(a[:n], b[:n]) })
 	return texts
+}
+
+// listDeliveries has the timeline's lines for the failed events that a destination or a dead-letter queue has taken.
+func (e *Engine) listDeliveries() (texts []string) {
+	response, err := e.exchange(context.Background(), "GET", "/_lambdainvoke/journal", http.Header{}, nil)
+	if err != nil {
+		e.t.Logf("lambdainvoke: cannot read the journal: %v", err)
+		return nil
+	}
+	for journal := json.NewDecoder(response.Body); ; {
+		var entry struct {
+			At            time.Time
+			Fn, Step, Why string
+		}
+		if journal.Decode(&entry) != nil {
+			return texts
+		}
+		if entry.Step == "delivered" {
+			texts = append(texts, fmt.Sprintf("%s  %s: the event was delivered (%s)", entry.At.Format(time.DateTime), e.labelOf(entry.Fn), entry.Why))
+		}
+	}
 }
 
 // report needs the library's engine. The caller holds the lock.

@@ -75,6 +75,31 @@ func TestTheReportHasARunThatRespondsWithAFailure(t *testing.T) {
 	contains(t, fake.log, "api failed at 2026-01-01 00:00:00: responded with status 500", "no table", "Timeline\n  2026-01-01 00:00:00  api: responded")
 }
 
+func TestTheTimelineHasADeadLetter(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "template.yaml")
+	must(t, os.WriteFile(path, []byte(`
+Transform: AWS::Serverless-2016-10-31
+Resources:
+  Dead: {Type: AWS::SQS::Queue}
+  Mail:
+    Type: AWS::Serverless::Function
+    Properties: {FunctionName: mail-prod, Runtime: provided.al2023, CodeUri: ., Handler: bootstrap, DeadLetterQueue: {Type: SQS, TargetArn: !GetAtt Dead.Arn}}
+`), 0o600))
+	fake := &fakeTest{TB: t, failed: true}
+	engine := lambdainvoke.New(fake)
+	engine.Load(path, lambdainvoke.Handlers{"Mail": func() error { return errors.New("no mail server") }}).Function("Mail").Send(nil)
+	engine.Settle()
+	fake.end()
+	contains(t, fake.log, "00:03:00  Mail: the event was delivered")
+	equal(t, len(engine.Losses()), 0)
+}
+
+func TestAnEngineThatCannotOpenEndsItsTest(t *testing.T) {
+	stopped(t, func(fake testing.TB, _ *lambdainvoke.Engine) {
+		lambdainvoke.NewWithConfig(fake, lambdainvoke.Config{Account: "no account"})
+	})
+}
+
 func TestARealIdentityIsWarnedOfOnce(t *testing.T) {
 	const key = "AWS_ACCESS_KEY_ID=AKIAINVENTEDINVENTED"
 	homeWith := func(name, text string) string {
