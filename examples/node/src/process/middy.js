@@ -132,14 +132,16 @@ function listInstalled(folder) {
   return [...found.filter(Boolean), ...(dirname(folder) === folder ? [] : listInstalled(dirname(folder)))]
 }
 
+// It finishes at once if Node can require an ES module.
+async function loadAndIsolate(file) {
+  isolate(process.features.require_module ? createRequire(file)(file) : await import(pathToFileURL(file).href))
+}
+
 // Node does not tell of the ES modules that it loads. So the package's ES module is loaded here, if a folder has the package.
 function isolateImported(folder) {
   outside(() => {
     const files = new Set(listInstalled(folder).map(each => join(each, 'index.js')))
-    for (const file of [...files].filter(existsSync)) {
-      if (process.features.require_module) isolate(createRequire(file)(file))
-      else import(pathToFileURL(file).href).then(isolate)
-    }
+    for (const file of files) loadAndIsolate(file).catch(() => {}) // a handler that imports the package gets this error itself
   })
 }
 
