@@ -168,10 +168,10 @@ typedef struct waiting_writer {
 
 static void write_waiting(void *writer, const char *function, const char *what, int32_t is_pending)
 {
+    const char *subject = function[0] ? function : "The engine";
     waiting_writer *w = writer;
 
-    lii_buf_addf(w->out, "%s has %s%s.\n", function[0] ? function : "The engine", is_pending ? "pending work: " : "",
-                 what);
+    lii_buf_addf(w->out, "%s has %s%s.\n", subject, is_pending ? "pending work: " : "", what);
     if (is_pending)
         w->has_pending = 1;
 }

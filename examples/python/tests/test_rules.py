@@ -120,7 +120,7 @@ def test_reports(case, lambda_engine, tmp_path):
     lambda_engine.close()
     losses = [case["loss"]] if "loss" in case else []
     for texts in found, app.losses, findings.take().values():
-        assert len(texts) == len(losses) and all(loss in text for loss, text in zip(losses, texts)), texts
+        assert len(texts) == len(losses) and all(case["loss"] in text for text in texts), texts
     report = lambda_engine.report()
     assert all(part in report for part in losses + case.get("report", [])), report
     assert not any(part in report for part in case.get("notInReport", [])), report

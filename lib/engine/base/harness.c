@@ -4,8 +4,10 @@
 #include <stdio.h>
 
 #include "base/private.h"
+#include "engine/base/faults.h"
 #include "engine/base/history.h"
 #include "engine/base/journal.h"
+#include "engine/base/search.h"
 
 void lii_engine_set_harness(li_engine *engine, lii_harness *harness)
 {
@@ -22,6 +24,12 @@ void li_private_test_listen(li_engine *engine, li_private_hear hear, void *user)
 {
     engine->listener.hear = hear;
     engine->listener.user = user;
+}
+
+int lii_explore_has_injected(li_engine *engine)
+{
+    return lii_fault_armed(engine, LII_FAULTS_EXPLORE) &&
+           lii_search_has_injected(lii_faults_explorer(engine), lii_faults_serial(engine));
 }
 
 void lii_harness_note_as(li_engine *engine, const char *what, const char *format, ...)

@@ -120,8 +120,10 @@ static void print_limited(li_engine *engine, const lii_loss *loss, const char *t
 
 void lii_loss_write_key(const lii_loss *loss, char key[LII_LOSS_KEY_SIZE])
 {
-    snprintf(key, LII_LOSS_KEY_SIZE, "%d %s %s", (int)loss->kind, loss->function ? loss->function : "",
-             loss->subject ? loss->subject : "");
+    const char *function = loss->function ? loss->function : "";
+    const char *subject = loss->subject ? loss->subject : "";
+
+    snprintf(key, LII_LOSS_KEY_SIZE, "%d %s %s", (int)loss->kind, function, subject);
 }
 
 /* Returns 1 if a package has heard the loss, and so prints it. */

@@ -28,20 +28,19 @@ typedef enum lii_loss_kind {
 typedef struct lii_loss {
     lii_loss_kind kind;
     const char *function; /* NAME or NAME:QUALIFIER; NULL or "": the loss does not belong to one function */
-    const char
-        *subject; /* the queue, stream, source or reason; with kind and function, it tells losses apart. May be NULL */
-    uint64_t count; /* of events, messages or records; 1 if the number is unknown */
-    int is_logged;  /* the caller has a logger, and has written its own line or has counted that as omitted */
-    int is_echo;    /* a mapping has skipped records that its local source has reported already */
+    const char *subject;  /* the queue, stream, source or reason, for its key; may be NULL */
+    uint64_t count;       /* of events, messages or records; 1 if the number is unknown */
+    int is_logged;        /* the caller has a logger, and has written its own line or has counted that as omitted */
+    int is_echo;          /* a mapping has skipped records that its local source has reported already */
 } lii_loss;
 
 enum { LII_LOSS_KEY_SIZE = 900 };
 
 /* Writes a text that is the same for each repetition of a loss, whereas its line has IDs and counts. */
 void lii_loss_write_key(const lii_loss *loss, char key[LII_LOSS_KEY_SIZE]);
-/* Logs the formatted line, and passes it to the engine's test. An engine on a real clock that has neither a logger nor a test
- * prints it to the standard error, at most once a second for each kind.
- * Any thread may call this, but not under engine.lock or a lock that follows it. */
+/* Logs the formatted line, and passes it to the engine's test. An engine on a real clock that has neither a logger nor
+ * a test prints it to the standard error, at most once a second for each kind. Any thread may call this, but not under
+ * engine.lock or a lock that follows it. */
 void lii_loss_report(li_engine *engine, const lii_loss *loss, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Prints at once how many losses the rate limit has left out. Call it when the process may exit next. */

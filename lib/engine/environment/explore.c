@@ -45,12 +45,6 @@ int lii_explore_awaits(li_engine *engine, uint32_t faults)
            lii_search_awaits(lii_faults_explorer(engine), lii_faults_serial(engine), faults);
 }
 
-int lii_explore_has_injected(li_engine *engine)
-{
-    return lii_engine_explores(engine) &&
-           lii_search_has_injected(lii_faults_explorer(engine), lii_faults_serial(engine));
-}
-
 /* ---- asking */
 
 /* The words before and after the name of the point. */
