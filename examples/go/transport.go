@@ -69,14 +69,8 @@ func (e *Engine) roundTrip(request *http.Request) (response *http.Response, err 
 		return emulator.forward(service, request, body)
 	}
 	if !isOurs {
-		refusal := fmt.Errorf("the engine does not serve %s, and nothing was sent; it serves %s, and UseEmulator or Config.Fallback can serve the rest",
+		return nil, e.refusal("the engine does not serve %s, and nothing was sent; it serves %s, and UseEmulator or Config.Fallback can serve the rest",
 			orDefault(service, request.URL.Host), strings.Join(services, ", "))
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		if !e.isClosed {
-			e.refuse(refusal.Error())
-		}
-		return nil, finalError{refusal}
 	}
 	if service != "" && header.Get("Authorization") == "" {
 		header.Set("Authorization", e.authorization(service))
@@ -103,6 +97,17 @@ func (e *Engine) roundTrip(request *http.Request) (response *http.Response, err 
 	return response, nil
 }
 
+// refusal returns the error for a request that is not sent, and has it printed. The caller does not hold the lock.
+func (e *Engine) refusal(format string, arguments ...any) error {
+	err := fmt.Errorf(format, arguments...)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !e.isClosed {
+		e.refuse(err.Error())
+	}
+	return finalError{err}
+}
+
 // operationOf names a request of the SDK. Lambda's operations have only a path.
 func operationOf(request *http.Request, body []byte) string {
 	if target := request.Header.Get("X-Amz-Target"); target != "" {
@@ -119,10 +124,24 @@ func respondWithError(w http.ResponseWriter, message string) {
 	_ = json.NewEncoder(w).Encode(map[string]string{"message": message})
 }
 
+// forwardedHeader marks a request that came to an engine's port and may leave again. Its URL is still that port, so a Config.Fallback that
+// uses the network sends it back, and would do so until the process has no file descriptors left.
+const forwardedHeader = "X-Lambdainvoke-Forwarded-By"
+
 // serve handles a request that came to the port of Config.Listen, or to that of the package isolate.
 func (e *Engine) serve(w http.ResponseWriter, request *http.Request) {
 	request = request.Clone(request.Context())
 	request.RequestURI, request.URL.Scheme, request.URL.Host = "", "http", request.Host
+	service, isOurs := route(request)
+	mark := fmt.Sprintf("%p", e)
+	if slices.Contains(request.Header.Values(forwardedHeader), mark) {
+		respondWithError(w, e.refusal("a request for %s has come back, because Config.Fallback or UseEmulator sends it to the engine's own port "+
+			"in AWS_ENDPOINT_URL; pass the URL of an emulator to UseEmulator", orDefault(service, "AWS")).Error())
+		return
+	}
+	if !isOurs {
+		request.Header.Add(forwardedHeader, mark)
+	}
 	response, err := e.RoundTrip(request)
 	if err != nil {
 		respondWithError(w, err.Error())

@@ -5,6 +5,7 @@ package isolate_test
 import (
 	"fmt"
 	"go/build"
+	"net/http"
 	"os"
 	"os/exec"
 	"slices"
@@ -75,4 +76,11 @@ func TestTheTestReachesOnlyASingleEngine(t *testing.T) {
 	contains(t, a.Call("ListQueues", "{}"), "/jobs")
 	lambdainvoke.New(t)
 	contains(t, a.Call("ListQueues", "{}"), "2 engines are open")
+}
+
+func TestARequestThatComesBackIsRefused(t *testing.T) {
+	engine := lambdainvoke.NewWithConfig(t, lambdainvoke.Config{Fallback: http.DefaultTransport})
+	contains(t, a.CallService("ssm", "AmazonSSM.GetParameter", "{}"), "has come back")
+	engine.UseEmulator(os.Getenv("AWS_ENDPOINT_URL"))
+	contains(t, a.CallService("ssm", "AmazonSSM.GetParameter", "{}"), "has come back")
 }

@@ -15,8 +15,13 @@ var (
 	AtStart = Call("ListQueues", "{}")
 )
 
-// Call sends a request to SQS, and returns the response or the error. Without a local endpoint, it sends nothing.
+// Call sends a request to SQS.
 func Call(operation, input string) string {
+	return CallService("sqs", "AmazonSQS."+operation, input)
+}
+
+// CallService returns the response or the error. Without a local endpoint, it sends nothing.
+func CallService(service, target, input string) string {
 	if !strings.HasPrefix(endpoint, "http://127.0.0.1:") {
 		return "the endpoint is " + endpoint
 	}
@@ -24,8 +29,8 @@ func Call(operation, input string) string {
 	if err != nil {
 		return err.Error()
 	}
-	request.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential=testing/20260101/us-east-1/sqs/aws4_request")
-	request.Header.Set("X-Amz-Target", "AmazonSQS."+operation)
+	request.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential=testing/20260101/us-east-1/"+service+"/aws4_request")
+	request.Header.Set("X-Amz-Target", target)
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return err.Error()
