@@ -1,12 +1,12 @@
-// Package isolate keeps a test's process away from the developer's AWS account. Import it in one test file:
+// Package isolate keeps a test's process away from the developer's AWS account. Import it in one test file of each tested package:
 //
 //	import _ "lambdainvoke/isolate"
 //
 // An SDK client that init or a package variable creates with config.LoadDefaultConfig then gets a placeholder key, and its requests reach
-// the engine whose handler runs. Outside a handler they reach the only open engine, and fail if there are none or several.
+// the engine whose handler runs. While none runs, they reach the only open engine, and fail if there are none or several.
 //
-// Clients with their own endpoint or credentials keep those. The AWS SDK for Go v1, and v2 before November 2023, get the placeholder key,
-// but still address AWS.
+// Clients with their own endpoint or credentials keep those. A hand-written aws.Config ignores AWS_ENDPOINT_URL, and so still addresses AWS.
+// So do the AWS SDK for Go v1, and v2 before November 2023.
 package isolate
 
 // Of the packages whose imports are initialized, Go initializes the first in the order of their paths. With only these imports, this one
