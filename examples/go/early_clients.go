@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"sync"
 )
@@ -25,6 +26,7 @@ var (
 	// A test may change the environment later, but the clients from init have read it by then.
 	identityAtStart = orDefault(findIdentity(), findConfiguredIdentity())
 	identityWarning sync.Once
+	oldSDKWarning   sync.Once
 )
 
 // findConfiguredIdentity returns the SDK's config file if that leads to credentials. A key in the environment comes first, even a false one.
@@ -48,6 +50,39 @@ func warnOfIdentity() {
 		fmt.Fprintf(os.Stderr, "lambdainvoke: this process has your AWS identity from %s, so an SDK client that is created outside a handler, "+
 			"as in init(), reaches your account. Add import _ \"lambdainvoke/isolate\" to a test file, "+
 			"or set LAMBDAINVOKE_IDENTITY_WARNING=off if the tests are meant to use AWS.\n", identityAtStart)
+	})
+}
+
+// describeOldSDK returns a warning if the SDK does not read AWS_ENDPOINT_URL, which its module config does from v1.21.0 on.
+func describeOldSDK(modules []*debug.Module) string {
+	for _, module := range modules {
+		if module.Path != "github.com/aws/aws-sdk-go-v2/config" {
+			continue
+		}
+		version := module.Version
+		if module.Replace != nil {
+			version = module.Replace.Version // a folder has none
+		}
+		var major, minor int
+		if _, err := fmt.Sscanf(version, "v%d.%d.", &major, &minor); err == nil && (major == 0 || major == 1 && minor < 21) {
+			return fmt.Sprintf("lambdainvoke: %s %s ignores AWS_ENDPOINT_URL, so its clients send their requests to AWS, with the placeholder key "+
+				"of lambdainvoke/isolate. Upgrade the SDK with go get -u github.com/aws/aws-sdk-go-v2/..., or give each client engine.Client(). "+
+				"LAMBDAINVOKE_IDENTITY_WARNING=off hides this warning.\n", module.Path, version)
+		}
+	}
+	return ""
+}
+
+// warnOfOldSDK is needed because the package isolate ends the warning about the identity, so that the test looks isolated. Go may list no
+// modules, as in the test of a package other than main.
+func warnOfOldSDK() {
+	if !isolated.isWanted || os.Getenv("LAMBDAINVOKE_IDENTITY_WARNING") == "off" {
+		return
+	}
+	oldSDKWarning.Do(func() {
+		if build, ok := debug.ReadBuildInfo(); ok {
+			fmt.Fprint(os.Stderr, describeOldSDK(build.Deps))
+		}
 	})
 }
 

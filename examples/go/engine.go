@@ -94,6 +94,7 @@ func NewWithConfig(t testing.TB, config Config) *Engine {
 	_, e.isExplored = t.(*scenario)
 	e.configure(e.open)
 	warnOfIdentity()
+	warnOfOldSDK()
 	if err := isolated.add(e); err != nil {
 		t.Fatalf("lambdainvoke: %v", err)
 	}
