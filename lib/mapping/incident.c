@@ -65,13 +65,14 @@ static void log_within_budget(li_mapping *m, lii_incident incident, const char *
         lii_log(lii_mapping_logger(m), LI_LOG_WARN, "%s: mapping %s%s%s", m->name, m->info.uuid, text, note);
 }
 
-/* A logger gets the line from log_within_budget, and so does the standard error for a consumer. */
+/* A logger gets the line from log_within_budget, and so does the standard error for a consumer. This line also names
+ * the source, because a test cannot look up the UUID afterwards. */
 static void report_lost_records(li_mapping *m, lii_loss loss, const char *text)
 {
     loss.function = m->name;
     loss.subject = m->info.source_arn;
     loss.is_logged = lii_mapping_logger(m) != NULL;
-    lii_loss_report(m->engine, &loss, "%s: mapping %s%s", m->name, m->info.uuid, text);
+    lii_loss_report(m->engine, &loss, "%s: mapping %s%s (source: %s)", m->name, m->info.uuid, text, m->info.source_arn);
 }
 
 void lii_incident_report(li_mapping *m, lii_incident incident, uint64_t n, const char *format, ...)
