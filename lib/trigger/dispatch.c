@@ -259,6 +259,17 @@ li_status lii_occurrence_taker(const lii_occurrence *o, li_trigger **taker)
     return status;
 }
 
+static const char *advice_for_no_match(const lii_trigger_kind *kind)
+{
+    if (strcmp(kind->name, "sns") == 0)
+        return "; check the topic's subscriptions and their filter policies";
+    if (strcmp(kind->name, "events") == 0)
+        return "; check the event's bus, and the patterns of the enabled rules";
+    if (strcmp(kind->name, "s3") == 0)
+        return "; check the bucket's notifications, with their events, prefixes and suffixes";
+    return "";
+}
+
 /* Answer for a service that asks nobody, or does not wait. */
 static void answer_at_once(lii_occasion *o, size_t n)
 {
@@ -270,7 +281,7 @@ static void answer_at_once(lii_occasion *o, size_t n)
     a->status = n > 0 ? 202 : kind->type == LI_REQUEST_RESPONSE ? 404 : 200;
     a->verdict = n > 0 ? "accepted" : "nobody";
     if (n == 0)
-        lii_harness_note(o->engine, "no route or trigger of the kind %s matches", kind->name);
+        lii_harness_note(o->engine, "no route or trigger of the kind %s matches%s", kind->name, advice_for_no_match(kind));
     if (n == 0 && kind->code && kind->code->nobody)
         kind->code->nobody(&o->occurrence, a);
 }

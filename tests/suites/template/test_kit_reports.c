@@ -173,6 +173,26 @@ START_TEST(test_the_advice_about_a_missing_source_names_the_call)
 }
 END_TEST
 
+START_TEST(test_an_event_that_matches_nothing_gets_advice)
+{
+    static const struct {
+        const char *kind, *json, *advice;
+    } cases[] = {
+        { "sns", "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:news\",\"message\":\"a\"}", "their filter policies" },
+        { "events", "{\"source\":\"shop\",\"detailType\":\"a\",\"detail\":{}}", "the patterns of the enabled rules" },
+        { "s3", "{\"bucket\":\"uploads\",\"key\":\"a\"}", "prefixes and suffixes" },
+    };
+    li_engine *app;
+
+    MUST(li_test_new(&app, NULL, &why));
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        MUST(li_trigger_occur(app, cases[i].kind, LI_Z, cases[i].json, LI_Z, NULL, &why));
+        check_contains(li_test_report(app), cases[i].advice);
+    }
+    li_test_free(app);
+}
+END_TEST
+
 static int32_t refuse_duplicate(li_invocation *invocation, void *environment, void *n_runs)
 {
     (void)environment;
@@ -218,6 +238,7 @@ Suite *suite_kit_reports(void)
     tcase_add_test(tcase, test_the_shared_cases);
     tcase_add_test(tcase, test_the_advice_about_a_missing_source_names_the_call);
     tcase_add_test(tcase, test_a_loss_after_an_injected_fault_is_reported_but_not_printed);
+    tcase_add_test(tcase, test_an_event_that_matches_nothing_gets_advice);
     suite_add_tcase(suite, tcase);
     return suite;
 }
