@@ -76,7 +76,7 @@ static int too_many(lii_reaction *a)
     return 0;
 }
 
-/* headers: an object of scalars; 0: it is not. */
+/* Adds the members of headers, except those that are null or that `unless` has too. Returns 0 if headers is malformed. */
 static int add_single(lii_reaction *a, lii_json_value object, lii_json_value unless)
 {
     lii_json_value key, value, other, skipped;
@@ -89,6 +89,8 @@ static int add_single(lii_reaction *a, lii_json_value object, lii_json_value unl
     while (lii_json_next(object, &at, &key, &value)) {
         int has_more = 0;
 
+        if (is_absent(value))
+            continue;
         if (!is_scalar(value))
             return lii_reaction_malformed(a, "each value in headers must be a string, a number or a boolean");
         for (from = 0; lii_json_next(unless, &from, &other, &skipped);)
@@ -138,7 +140,8 @@ void lii_http_set_header(lii_reaction *a, li_slice name, li_slice value)
     lii_reaction_header(a, text, value.ptr, value.len);
 }
 
-/* multiValueHeaders: an object of lists; singles of the same name come after (TRG-92). 0: it is not. */
+/* Adds the arrays of multiValueHeaders, each followed by the value that `singles` has for its name (TRG-92). A null array or entry is
+ * left out. Returns 0 if multiValueHeaders is malformed. */
 static int add_multi(lii_reaction *a, lii_json_value object, lii_json_value singles)
 {
     lii_json_value key, list, entry, other, single;
@@ -149,9 +152,11 @@ static int add_multi(lii_reaction *a, lii_json_value object, lii_json_value sing
     if (!is_few(object) || (!is_absent(singles) && !is_few(singles)))
         return too_many(a);
     while (lii_json_next(object, &at, &key, &list)) {
-        if (list.type != LII_JSON_ARRAY)
+        if (list.type != LII_JSON_ARRAY && !is_absent(list))
             return lii_reaction_malformed(a, "each value in multiValueHeaders must be an array");
         for (inner = 0; lii_json_next(list, &inner, NULL, &entry);) {
+            if (is_absent(entry))
+                continue;
             if (!is_scalar(entry))
                 return lii_reaction_malformed(a, "the arrays in multiValueHeaders must contain strings, numbers or booleans");
             lii_http_add_header(a, key, entry);
@@ -322,6 +327,8 @@ static int add_cookies(lii_reaction *a, lii_json_value cookies)
     if (cookies.type != LII_JSON_ARRAY)
         return lii_reaction_malformed(a, "cookies must be an array");
     while (lii_json_next(cookies, &at, NULL, &entry)) {
+        if (is_absent(entry))
+            continue;
         if (entry.type != LII_JSON_STRING)
             return lii_reaction_malformed(a, "each entry of cookies must be a string");
         lii_http_add_header(a, key, entry);

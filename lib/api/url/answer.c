@@ -117,6 +117,7 @@ static const char *keep_name(lii_buf *names, lii_json_value key)
     return name;
 }
 
+/* Leaves out a null value, and the headers that frame the response. Returns 0 if the header cannot be sent. */
 static int add_header(lii_request *request, const char *name, lii_json_value value, const char **type)
 {
     static const char *const framing[] = { "content-length", "transfer-encoding", "connection",
@@ -125,6 +126,8 @@ static int add_header(lii_request *request, const char *name, lii_json_value val
     int is_good;
     size_t i;
 
+    if (value.type == LII_JSON_NULL)
+        return 1;
     for (i = 0; i < sizeof framing / sizeof *framing; i++)
         if (strcasecmp(name, framing[i]) == 0)
             return 1;

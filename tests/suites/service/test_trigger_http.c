@@ -218,6 +218,26 @@ START_TEST(test_trg_90_91_92_a_rest_answer_is_checked)
 }
 END_TEST
 
+START_TEST(test_trg_92_a_null_header_is_left_out)
+{
+    static const char request[] = "{\"method\":\"GET\",\"target\":\"/\"}";
+
+    add_trigger(&w, "apigw-rest", "keeper", "r", "{\"apiId\":\"abc\",\"path\":\"/\"}");
+    add_trigger(&w, "apigw-http", "keeper", "h", "{\"apiId\":\"def\"}");
+    add_trigger(&w, "alb", "keeper", "a", "{\"targetGroup\":\"" GROUP "\"}");
+    rest("{\"headers\":{\"a\":null,\"b\":\"1\",\"c\":null},\"multiValueHeaders\":{\"b\":null,\"c\":[null,\"2\"]}}");
+    ck_assert_int_eq(got.status, 200);
+    ck_assert_str_eq(got.headers, "b: 1\nc: 2\nContent-Type: application/json\n");
+    kept.response = "{\"statusCode\":204,\"headers\":{\"Content-Type\":null,\"a\":\"1\"},\"cookies\":[null]}";
+    ask(&w, "apigw-http", request, &got);
+    ck_assert_int_eq(got.status, 204);
+    ck_assert_str_eq(got.headers, "a: 1\n");
+    ask(&w, "alb", request, &got);
+    ck_assert_int_eq(got.status, 204);
+    ck_assert_str_eq(got.headers, "a: 1\n");
+}
+END_TEST
+
 /* So many names in both maps of headers. */
 static char *answer_of(int n)
 {
@@ -940,6 +960,7 @@ Suite *suite_trigger_http(void)
     tcase_add_test(c, test_trg_108_109_a_load_balancer_has_single_or_multi_value_maps);
     tcase_add_test(c, test_trg_102_the_most_special_route_wins);
     tcase_add_test(c, test_trg_90_91_92_a_rest_answer_is_checked);
+    tcase_add_test(c, test_trg_92_a_null_header_is_left_out);
     tcase_add_test(c, test_trg_6_a_route_of_an_http_api_is_let_in_by_its_method_and_path);
     tcase_add_test(c, test_trg_90_an_answer_with_more_names_than_headers_is_malformed_in_bounded_time);
     tcase_add_test(c, test_trg_91_100_a_gateway_waits_so_long_and_no_longer);
