@@ -194,6 +194,7 @@ static li_status begin(lii_request *request, li_slice target, li_slice name, con
     o.body = r->body;
     o.caller = r->caller;
     o.scheme = lii_slice(lii_request_scheme(request), LI_Z);
+    o.port = lii_request_port(request);
     if (lii_measured(r->peer).len > 0)
         o.source_ip = r->peer;
     if (strcmp(api->kind, "alb") != 0)

@@ -136,3 +136,19 @@ const char *lii_request_qualifier(const lii_request *request)
     own = read_name(request->parts[0].ptr).qualifier;
     return own.len > 0 ? own.ptr : "";
 }
+
+uint16_t lii_request_port(const lii_request *request)
+{
+    li_slice host = request->host;
+    size_t first = host.len;
+    uint32_t port = 0;
+    size_t i;
+
+    while (first > 0 && host.ptr[first - 1] >= '0' && host.ptr[first - 1] <= '9')
+        first--;
+    for (i = first; i < host.len && port <= UINT16_MAX; i++)
+        port = port * 10 + (uint32_t)(host.ptr[i] - '0');
+    if (first > 0 && host.ptr[first - 1] == ':' && port > 0 && port <= UINT16_MAX)
+        return (uint16_t)port;
+    return request->given.tls_version.ptr ? 443 : 80;
+}

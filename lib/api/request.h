@@ -239,6 +239,9 @@ static inline const char *lii_request_scheme(const lii_request *request)
     return request->given.tls_version.ptr ? "https" : "http";
 }
 
+/* The port that the Host header names, or else that of the scheme. */
+uint16_t lii_request_port(const lii_request *request);
+
 /* Decode the value of a query parameter: 1, 0 when it is not there, -1 when it cannot be decoded; nothing is answered. */
 int lii_request_query(const lii_request *request, const char *name, char *out, size_t out_size);
 /* Get the qualifier of the function, of the query or else of the name in the path; "": there is none. */

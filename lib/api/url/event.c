@@ -106,9 +106,8 @@ static li_slice source_ip_of(const lii_request *request)
 static void write_headers(const lii_request *request, const lii_url *url, const char *trace, lii_json_writer *w)
 {
     li_slice peer = source_ip_of(request);
-    li_slice host = request->host;
     li_slice tls = request->given.tls_version;
-    const char *port = port_of(host);
+    char port[8];
     size_t i;
 
     lii_json_key(w, "headers");
@@ -122,10 +121,8 @@ static void write_headers(const lii_request *request, const lii_url *url, const 
         w->needs_comma = 1;
     }
     lii_json_member_string(w, "x-forwarded-for", peer.ptr, peer.len);
-    if (port)
-        lii_json_member_string(w, "x-forwarded-port", port + 1, (size_t)(host.ptr + host.len - port) - 1);
-    else
-        lii_json_member_string(w, "x-forwarded-port", tls.ptr ? "443" : "80", LI_Z);
+    snprintf(port, sizeof port, "%u", (unsigned)lii_request_port(request));
+    lii_json_member_string(w, "x-forwarded-port", port, LI_Z);
     lii_json_member_string(w, "x-forwarded-proto", lii_request_scheme(request), LI_Z);
     if (request->given.tls_cipher.ptr)
         lii_json_member_string(w, "x-amzn-tls-cipher-suite", request->given.tls_cipher.ptr,
