@@ -6,7 +6,7 @@
 
 #include "trigger/trigger.h"
 
-enum { LII_HTTP_HEADERS = 128, LII_HTTP_PARAMETERS = 256 };
+enum { LII_HTTP_HEADERS = 128 };
 
 /* Members of a request's occurrence. */
 #define LII_HTTP_MEMBERS                                                                                                \

@@ -147,16 +147,19 @@ void lii_http_write_map(lii_json_writer *w, const lii_pair *list, size_t n, int 
 
 void lii_http_decode_query(const lii_http *h, lii_query_list *q, lii_buf *event)
 {
+    size_t list_size = h->n_parameters * sizeof *q->list;
     size_t i;
     char *to;
 
     lii_buf_init(&q->room, event->allocator);
+    q->list = NULL;
     q->n = 0;
-    if (lii_buf_reserve(&q->room, h->query.len + 1) != LI_OK) {
+    if (lii_buf_reserve(&q->room, list_size + h->query.len + 1) != LI_OK) {
         event->status = LI_E_NOMEM;
         return;
     }
-    to = q->room.data;
+    q->list = (lii_pair *)(void *)q->room.data;
+    to = q->room.data + list_size;
     for (i = 0; i < h->n_parameters; i++) {
         q->list[i].name = lii_slice(to, lii_percent_decode_in(h->parameters[i].name, LII_PERCENT_PLUS, to));
         to += q->list[i].name.len;

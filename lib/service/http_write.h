@@ -15,9 +15,9 @@ typedef struct lii_header_list {
     char port[8];
 } lii_header_list;
 
-/* The query's parameters decoded, in room. */
+/* The decoded query parameters. room holds the list and then its texts. */
 typedef struct lii_query_list {
-    lii_pair list[LII_HTTP_PARAMETERS];
+    lii_pair *list;
     size_t n;
     lii_buf room;
 } lii_query_list;

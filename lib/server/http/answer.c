@@ -161,15 +161,17 @@ void answer_give(void *user, const li_api_response *given)
     answer_tell(r, make_response(r, given), (unsigned)given->status);
 }
 
-/* One that does not fit in would end the connection without a word. */
+/* The daemon would close the connection without a response if the headers did not fit. */
 int answer_has_room(const request *r, size_t n_head)
 {
-    enum { OWN = 512, A_HEADER = 64 };           /* what the daemon says itself, and what it notes of a header that came */
+    enum { OWN_HEADERS = 512, RECORD = 64 };     /* bytes that the daemon adds to a response, and needs for a header or a cookie */
     struct MHD_Connection *c = r->connection;
-    size_t asked = MHD_get_connection_info(c, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
-    int n = MHD_get_connection_values(c, MHD_HEADER_KIND | MHD_GET_ARGUMENT_KIND | MHD_COOKIE_KIND, NULL, NULL);
+    size_t received = MHD_get_connection_info(c, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
+    int n_records = MHD_get_connection_values(c, MHD_HEADER_KIND | MHD_GET_ARGUMENT_KIND | MHD_COOKIE_KIND, NULL, NULL);
+    const char *cookies = MHD_lookup_connection_value(c, MHD_HEADER_KIND, "Cookie");
+    size_t used = received + (cookies ? strlen(cookies) : 0) + (size_t)n_records * RECORD;
 
-    return asked + (size_t)n * A_HEADER + n_head + OWN <= r->http->context->options.head_bytes + BESIDE_HEAD;
+    return used + n_head + OWN_HEADERS <= connection_memory(&r->http->context->options);
 }
 
 static enum MHD_Result send_too_long(request *r)

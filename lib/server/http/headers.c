@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/format/query.h"
 #include "base/private.h"
 #include "server/http/http.h"
 
@@ -81,13 +82,12 @@ static int is_well_formed(const request *r, const char *method, const char *vers
            method + MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
 }
 
+/* A request must also leave the daemon enough memory for ordinary response headers, or its function would run in vain. */
 static int is_too_long(const request *r)
 {
-    enum { LEAST = 1024 }; /* for the answer's headers */
-    size_t most = r->http->context->options.head_bytes;
     size_t size = MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
 
-    return size > most || (size > most / 4 && !answer_has_room(r, LEAST));
+    return size > r->http->context->options.head_bytes || !answer_has_room(r, RESPONSE_HEAD);
 }
 
 static li_slice header_of(const li_api_request *given, const char *name)
@@ -152,11 +152,13 @@ const char *headers_check(const request *r, const char *method, const char *vers
     *status = 414;
     if (of->target.len > r->http->context->options.line_bytes)
         return "The request line is too long. Shorten the URL, or raise the server's --line-bytes.";
+    if (lii_query_count(of->target) > LII_QUERY_MAX)
+        return "The request has more than the maximum of 1,000 query parameters. Send them in the body.";
     *status = 431;
     if (r->n_headers > MAX_HEADERS)
         return "The request has more than the maximum of 100 headers.";
     if (is_too_long(r))
-        return "The request headers are too large. Shorten them, or raise the server's --head-bytes.";
+        return "The request headers are too large, or have too many cookies. Shorten them, or raise the server's --head-bytes.";
     *status = 400;
     if (!has_host(r) && strcmp(version, "HTTP/1.0") != 0)
         return "An HTTP/1.1 request must have a Host header.";

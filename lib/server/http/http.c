@@ -49,7 +49,7 @@ static struct MHD_Daemon *start_daemon(http_server *h, int fd, const tls_files *
                             MHD_OPTION_NOTIFY_COMPLETED, request_end, h,
                             MHD_OPTION_NOTIFY_CONNECTION, peers_changed, h,
                             MHD_OPTION_CONNECTION_LIMIT, (unsigned)h->max_peers,
-                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)h->context->options.head_bytes + BESIDE_HEAD,
+                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, connection_memory(&h->context->options),
                             MHD_OPTION_STRICT_FOR_CLIENT, h->is_daemon_lenient ? 0 : 1,  /* headers.c is strict then, and says why */
                             MHD_OPTION_ARRAY, tls->cert ? of_tls : of_tls + 3,
                             MHD_OPTION_END);

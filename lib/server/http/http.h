@@ -130,9 +130,17 @@ struct request {
 /* A typical request fits into one recycled block. Allocating each piece separately took a fifth of the time that we add to the daemon's. */
 enum { REQUEST_ROOM = 8192 - sizeof(request), MAX_SPARE = 64 };
 
-/* The memory that the daemon gets for a connection in addition to --head-bytes, for its header index and the response headers. It clears
- * this memory after each request, so more would slow all requests down. */
-enum { BESIDE_HEAD = 2048 };
+/* Every request that is accepted leaves the daemon memory for this many bytes of response headers. */
+enum { RESPONSE_HEAD = 4096 };
+
+/* The daemon's memory for a connection. It holds the request line and headers, a copy of the cookies, a record of each header and cookie,
+ * and the response headers. The daemon clears it after each request, so more would slow all requests down. */
+static inline size_t connection_memory(const server_options *o)
+{
+    enum { RECORDS_AND_RESPONSE = 32768 };
+
+    return 2 * (size_t)o->head_bytes + RECORDS_AND_RESPONSE;
+}
 
 enum { MAX_HEADERS = 100 };
 

@@ -79,7 +79,17 @@ static request *take_block(http_server *h, size_t least)
     return r;
 }
 
-/* Called with the target as it came on the wire, before the daemon decodes it. */
+/* The daemon is about to make a record of each query parameter, and closes the connection without a response if its memory for them runs
+ * out. Nothing reads those records, so the query is cut off in the daemon's buffer, which it parses in place. */
+static void hide_query(const char *uri)
+{
+    char *mark = strchr(uri, '?');
+
+    if (mark)
+        mark[1] = '\0';
+}
+
+/* Copies the target as it came on the wire. The daemon calls this before it decodes the target. */
 void *request_begin(void *user, const char *uri, struct MHD_Connection *connection)
 {
     peer *p = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
@@ -96,6 +106,7 @@ void *request_begin(void *user, const char *uri, struct MHD_Connection *connecti
     memcpy(r->target, prefix, before);
     memcpy(r->target + before, uri, size - before);
     r->target_len = size - 1;
+    hide_query(uri);
     return r;
 }
 

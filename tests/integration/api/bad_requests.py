@@ -205,7 +205,7 @@ def urls(w):
     for answer in ('{"statusCode":99}', '{"statusCode":101}', '{"statusCode":600}', '{"statusCode":"x"}', '{"statusCode":200,"headers":[1]}',
                    '{"statusCode":200,"headers":{"X":"a\\r\\nSet-Cookie: b"}}', '{"statusCode":200,"headers":{"X\\r\\nY":"a"}}',
                    '{"statusCode":200,"headers":{"Content-Type":"a\\nb"}}', '{"statusCode":200,"cookies":["a\\nb"]}',
-                   '{"statusCode":200,"headers":{"X":"%s"}}' % ("a" * 40000),
+                   '{"statusCode":200,"headers":{"X":"%s"}}' % ("a" * 70000),
                    '{"statusCode":200,"headers":{%s}}' % ",".join(f'"X{i}":1' for i in range(101))):
         w.asks(answer[:60], host.call("POST", says, answer, text), 502, REFUSED)
     host.call("DELETE", "/2021-10-31/functions/says/url")

@@ -53,6 +53,26 @@ START_TEST(test_trg_87_88_89_a_rest_event_has_every_member)
 }
 END_TEST
 
+START_TEST(test_trg_87_no_query_parameter_is_dropped)
+{
+    char request[8000] = "{\"method\":\"GET\",\"target\":\"/?";
+    size_t len = strlen(request);
+    li_error err = LI_ERROR_INIT;
+    int i;
+
+    add_trigger(&w, "apigw-rest", "keeper", "r", "{\"apiId\":\"abc\",\"path\":\"/\"}");
+    kept.response = "{}";
+    for (i = 0; i < 999; i++)
+        len += (size_t)sprintf(request + len, "a&&");
+    strcpy(request + len, "last=1\"}");
+    ask(&w, "apigw-rest", request, &got);
+    check_at(kept.event, "queryStringParameters/last", "1");
+    strcpy(request + len, "last=1&more\"}");
+    ck_assert_int_eq(li_trigger_occur(w.engine, "apigw-rest", LI_Z, request, LI_Z, NULL, &err), LI_E_INVALID);
+    check_contains(err.text, "at most 1000 query parameters");
+}
+END_TEST
+
 START_TEST(test_trg_87_absent_maps_and_body_are_null)
 {
     add_trigger(&w, "apigw-rest", "keeper", "r", "{\"apiId\":\"abc\",\"path\":\"/\"}");
@@ -953,6 +973,7 @@ Suite *suite_trigger_http(void)
 
     tcase_add_checked_fixture(c, set_up, tear_down);
     tcase_add_test(c, test_trg_87_88_89_a_rest_event_has_every_member);
+    tcase_add_test(c, test_trg_87_no_query_parameter_is_dropped);
     tcase_add_test(c, test_trg_87_absent_maps_and_body_are_null);
     tcase_add_test(c, test_trg_93_bodies_of_binary_media_types_travel_as_base64);
     tcase_add_test(c, test_trg_97_98_an_http_api_event_leaves_out_what_is_not_there);
