@@ -245,6 +245,31 @@ static void give_invokers(listing *all)
     }
 }
 
+/* Prints the host name form if `path` is that of a function URL. A web page needs that form, because its absolute links
+ * and redirects would leave the path. Subdomains of localhost lead only to a server on the loopback address. */
+static void print_browser_url(const project *proj, const char *path)
+{
+    static const char prefix[] = "/_aws/lambda-url/";
+    const server_options *o = &proj->context->options;
+    const char *url = proj->context->url;
+    int is_local = strstr(url, "//127.0.0.1:") || strstr(url, "//[::1]:");
+    const char *id;
+    int len;
+
+    if (!is_local || strncmp(path, prefix, strlen(prefix)) != 0)
+        return;
+    id = path + strlen(prefix);
+    len = (int)strcspn(id, "/");
+    printf("    for a browser: %s://%.*s.lambda-url.%s.localhost:%u%s\n", o->tls_cert ? "https" : "http", len, id,
+           o->region, (unsigned)o->port, id + len);
+}
+
+static void print_function_url(const project *proj, const char *address, const char *path)
+{
+    printf("    %s%s\n", address, path);
+    print_browser_url(proj, path);
+}
+
 static void print_invoker(const project *proj, const char *address, const cJSON *item)
 {
     const cJSON *input = cJSON_GetObjectItemCaseSensitive(item, "Input");
@@ -253,7 +278,7 @@ static void print_invoker(const project *proj, const char *address, const cJSON 
     if (strcmp(call, "AddTrigger") == 0)
         print_trigger(proj, address, member_text(item, "Id"), input);
     else if (strcmp(call, "CreateFunctionUrlConfig") == 0)
-        printf("    %s%s\n", address, member_text(item, "Url"));
+        print_function_url(proj, address, member_text(item, "Url"));
     else if (strcmp(call, "CreateEventSourceMapping") == 0)
         print_mapping(proj, address, member_text(input, "EventSourceArn"));
 }
@@ -303,12 +328,16 @@ static void print_state_machine(const project *proj, const cJSON *input)
 
 static void print_output(const project *proj, const cJSON *item)
 {
+    const char *given = member_text(cJSON_GetObjectItemCaseSensitive(item, "Input"), "Value");
+    const char *url = proj->context->url;
     lii_buf value;
 
     lii_buf_init(&value, &lii_malloc_allocator);
-    if (cluster_url_replace(&value, member_text(cJSON_GetObjectItemCaseSensitive(item, "Input"), "Value"),
-                            proj->context->url) == LI_OK)
+    if (cluster_url_replace(&value, given, url) == LI_OK) {
         printf("%s = %s\n", member_text(item, "LogicalId"), value.data);
+        if (strncmp(value.data, url, strlen(url)) == 0)
+            print_browser_url(proj, value.data + strlen(url));
+    }
     lii_buf_fini(&value);
 }
 
