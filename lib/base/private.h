@@ -281,6 +281,8 @@ struct lii_skipped;
 /* Takes the list of the resources that functions refer to and whose types are not implemented, and of the exports that
  * lead to them. The caller frees it (base/skipped.h), and a second call finds none. Errors: LI_E_NOMEM. */
 LI_API li_status li_private_project_take_skipped(struct li_project *project, struct lii_skipped **chosen);
+/* Whether any stack has a Cognito user pool. Call it before li_private_project_take_skipped. */
+LI_API int32_t li_private_project_has_user_pool(const struct li_project *project);
 /* The prefix of a parameter KEY.Ref=VALUE or KEY.ATTRIBUTE=VALUE, which replaces an invented value of such a resource. */
 #define LI_PRIVATE_EMULATOR_VALUE "Fn::Emulator:"
 /* The stacks of a project that was read without errors, and the names of their resources. Until it is deployed, the

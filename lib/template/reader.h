@@ -107,6 +107,8 @@ const char *lii_template_get_imports(const li_template *t);
 
 /* Removes the next of the nodes that LI_PRIVATE_TEMPLATE_SKIPPED asks for, for the caller to free. NULL: none is left. */
 lii_skipped *lii_template_take_skipped(li_template *t);
+/* Whether a resource of that type is among the nodes that are left. */
+int lii_template_has_skipped(const li_template *t, const char *type);
 
 /* Convert any YAML document to JSON, for the caller to free. NULL: see why. */
 char *lii_yaml_to_json(const char *text, char *why, size_t size);

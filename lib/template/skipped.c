@@ -310,3 +310,11 @@ lii_skipped *lii_template_take_skipped(li_template *t)
     }
     return node;
 }
+
+int lii_template_has_skipped(const li_template *t, const char *type)
+{
+    for (const lii_skipped *node = t->skipped; node; node = node->next)
+        if (node->type && strcmp(node->type, type) == 0)
+            return 1;
+    return 0;
+}

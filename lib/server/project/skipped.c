@@ -219,6 +219,8 @@ int skipped_list(project *proj, li_project *p)
     size_t at = 0;
     int has_work = 0;
 
+    if (li_private_project_has_user_pool(p))
+        scratch_mark_user_pool(proj->runtimes);
     if (li_private_project_take_skipped(p, &listed) != LI_OK) {
         log_line(LI_LOG_WARN, "the template's resources are not created in the emulator: out of memory");
         return 0;

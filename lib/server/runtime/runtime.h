@@ -337,6 +337,8 @@ typedef struct temp_folder temp_folder;
 li_processes *processes_get(runtimes *all, li_error *err); /* starts the supervisor on first use; NULL: see err */
 /* the server's temporary folder, created on first use; NULL: see err */
 const char *scratch_get(runtimes *all, li_error *err);
+/* Tells scripts/redirect.cjs and its Python counterpart that the project has a user pool. */
+void scratch_mark_user_pool(runtimes *all);
 void scratch_free(runtimes *all);
 void scratch_remove(const char *path); /* a folder with all that is in it */
 /* In that folder, the copy of a build's output is at SCRATCH_COPY_PREFIX, a number, and the path of the original. */

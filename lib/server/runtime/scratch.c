@@ -188,6 +188,18 @@ const char *scratch_get(runtimes *all, li_error *err)
     return exists ? all->scratch_folder : NULL;
 }
 
+/* A file reaches the processes that are already running, which an environment variable would not. It stays if a save
+ * removes the pool, because the server may yet refuse that template. */
+void scratch_mark_user_pool(runtimes *all)
+{
+    li_error err = LI_ERROR_INIT;
+    const char *folder = scratch_get(all, &err);
+
+    if (!folder || write_file(folder, "runtime/has-user-pool", "", 0) != 0)
+        log_line(LI_LOG_WARN, "Cognito's sign-up and sign-in calls may go to real AWS: %s",
+                 folder ? strerror(errno) : err.text);
+}
+
 void scratch_free(runtimes *all)
 {
     temp_folder *folder;

@@ -186,3 +186,11 @@ li_status li_private_project_take_skipped(li_project *p, lii_skipped **chosen)
     free((void *)s.nodes.items);
     return status;
 }
+
+int32_t li_private_project_has_user_pool(const li_project *p)
+{
+    for (size_t i = 0; i < p->templates.n; i++)
+        if (lii_template_has_skipped(p->templates.items[i], "AWS::Cognito::UserPool"))
+            return 1;
+    return 0;
+}

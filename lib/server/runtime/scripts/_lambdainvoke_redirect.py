@@ -1,6 +1,7 @@
 """Sends a request for an AWS host to the local endpoint if botocore signs it with the placeholder key, which AWS would refuse. The URL
-changes just before it is signed, so presigned URLs work too. A request for the public keys of a user pool goes there if the emulator
-has that pool. _lambdainvoke_start.py calls it; redirect.cjs has the same rules for Node.js."""
+changes just before it is signed, so presigned URLs work too. Cognito's unsigned operations go there if the project has a user pool, and
+a request for a pool's public keys if the emulator has that pool. Any other connection to AWS gets a warning. _lambdainvoke_start.py calls
+it; redirect.cjs has the same rules for Node.js."""
 from __future__ import annotations
 
 import os
@@ -15,7 +16,15 @@ AWS_URL = r"(?is)https?://([^/?]+)\.(?:amazonaws\.com(?:\.cn)?|api\.aws)(?::443)
 BUCKET_IN_HOST = r"(.+)\.s3(?!-control)(?:[.-]|$)"
 POOL_DOCUMENT = r"(https://cognito-idp\.[a-z0-9-]+\.amazonaws\.com(?::443)?/[A-Za-z0-9_-]+/\.well-known/).*"
 COGNITO = "cognito_identity_provider"
+COGNITO_OPERATION = r"(?i)https?://cognito-(idp|identity)(?:-fips)?\.[^/?]+/?"
+USER_POOL_MARK = os.path.join(os.path.dirname(__file__), "has-user-pool")    # the server's scratch.c creates it, maybe after this import
+WARNED_HOSTS = (".amazonaws.com", ".amazonaws.com.cn", ".api.aws", ".on.aws", ".amazoncognito.com")
 PROBE_TIMEOUT_S = 10
+
+
+def notify(level: str, text: str) -> None:
+    """The server prints such a line once, and keeps it out of the function's log."""
+    os.write(1, f"\x1elambdainvoke {level} {text}\n".encode(errors="replace"))
 
 
 def find_local_url(service: str, url: str) -> str | None:
@@ -70,14 +79,27 @@ def find_pool_url(url: object) -> str | None:
     return find_local_url(COGNITO, str(url)) if probe and exists(probe) else None
 
 
+def find_unsigned_url(url: object, headers: Any) -> str | None:
+    """Returns the local URL of a pool's document, or of an operation such as SignUp, InitiateAuth or GetId. Those have no signature, and
+    carry a password, a code or a token."""
+    import re
+
+    operation = re.fullmatch(COGNITO_OPERATION, str(url))
+    if not operation:
+        return find_pool_url(url)
+    if any(str(name).lower() == "authorization" for name in dict(headers or {})) or not os.path.exists(USER_POOL_MARK):
+        return None
+    return find_local_url(COGNITO if operation[1].lower() == "idp" else "cognito_identity", str(url))
+
+
 def redirect_url_argument(owner: Any, name: str) -> None:
-    """For a function whose arguments begin with the HTTP method and the URL."""
+    """For a method whose arguments begin with the HTTP method and the URL."""
     original = getattr(owner, name)
 
     def request(self: Any, *arguments: Any, **keywords: Any) -> Any:
-        if len(arguments) > 1 and (url := find_pool_url(arguments[1])):
+        if len(arguments) > 1 and (url := find_unsigned_url(arguments[1], keywords.get("headers"))):
             arguments = (arguments[0], url, *arguments[2:])
-        elif url := find_pool_url(keywords.get("url")):
+        elif url := find_unsigned_url(keywords.get("url"), keywords.get("headers")):
             keywords["url"] = url
         return original(self, *arguments, **keywords)
 
@@ -85,22 +107,56 @@ def redirect_url_argument(owner: Any, name: str) -> None:
     setattr(owner, name, request)
 
 
+def redirect_send(session: Any) -> None:
+    """botocore and Requests pass a prepared request to `send`, after any signature has been added."""
+    original = session.send
+
+    def send(self: Any, request: Any, *arguments: Any, **keywords: Any) -> Any:
+        if url := find_unsigned_url(getattr(request, "url", None), getattr(request, "headers", None)):
+            request.url = url
+            request.headers.pop("Host", None)
+        return original(self, request, *arguments, **keywords)
+
+    session.send = send
+
+
 def redirect_urllib(module: Any) -> None:
     original = module.OpenerDirector.open
 
     def open_url(self: Any, fullurl: Any, *arguments: Any, **keywords: Any) -> Any:
-        return original(self, find_pool_url(getattr(fullurl, "full_url", fullurl)) or fullurl, *arguments, **keywords)
+        if isinstance(fullurl, str):
+            fullurl = find_unsigned_url(fullurl, None) or fullurl
+        elif url := find_unsigned_url(fullurl.full_url, fullurl.header_items()):
+            headers = {name: value for name, value in fullurl.header_items() if name != "Host"}
+            fullurl = module.Request(url, fullurl.data, headers, method=getattr(fullurl, "method", None))
+        return original(self, fullurl, *arguments, **keywords)
 
     module.OpenerDirector.open = open_url
 
 
+def warn_of_lookups(module: Any) -> None:
+    """Nearly every client looks its host up with this function, whatever its protocol."""
+    original = module.getaddrinfo
+
+    def getaddrinfo(host: Any, *arguments: Any, **keywords: Any) -> Any:
+        name = host.decode(errors="replace") if isinstance(host, bytes) else str(host)    # anyio passes bytes
+        if name.isprintable() and name.lower().rstrip(".").endswith(WARNED_HOSTS):
+            notify("warning", f'{os.environ.get("AWS_LAMBDA_FUNCTION_NAME")} connects to real AWS, at "{name}". '
+                              "To keep the call local, give its client the value of AWS_ENDPOINT_URL as the endpoint")
+        return original(host, *arguments, **keywords)
+
+    module.getaddrinfo = getaddrinfo
+
+
 PATCHES: dict[str, Any] = {
     "botocore.auth": redirect_signers,
+    "botocore.httpsession": lambda module: redirect_send(module.URLLib3Session),
     "urllib.request": redirect_urllib,
     "urllib3.poolmanager": lambda module: redirect_url_argument(module.PoolManager, "urlopen"),
-    "requests.sessions": lambda module: redirect_url_argument(module.Session, "request"),
+    "requests.sessions": lambda module: redirect_send(module.Session),
     "httpx._models": lambda module: redirect_url_argument(module.Request, "__init__"),
     "aiohttp.client": lambda module: redirect_url_argument(module.ClientSession, "_request"),
+    "socket": warn_of_lookups,
 }
 
 

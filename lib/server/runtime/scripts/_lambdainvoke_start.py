@@ -12,15 +12,11 @@ from importlib import machinery
 import _lambdainvoke_client as client    # before the function's modules can shadow those of the standard library
 import _lambdainvoke_redirect as redirect
 import _lambdainvoke_spare as spare
+from _lambdainvoke_redirect import notify
 
 TYPE_CHECKING = False    # importing typing would slow down every cold start
 if TYPE_CHECKING:
     from typing import Any
-
-
-def notify(level: str, text: str) -> None:
-    """The server prints such a line once, and keeps it out of the function's log."""
-    os.write(1, f"\x1elambdainvoke {level} {text}\n".encode(errors="replace"))
 
 
 def check_version() -> None:

@@ -11,7 +11,7 @@ const { proxyHttp2 } = require('./http2.cjs')
 const { notify } = require('./notice.cjs')
 const { explainMissing, isModuleFolder, warnIfOutside } = require('./outside.cjs')
 const hooks = require('./resolve.cjs')
-require('./redirect.cjs')
+const { warnOfCallsToAws } = require('./redirect.cjs')
 
 // Node queues whatever does not fit into a pipe, so a long line would be split by the response, or lost at an exit. Opening either stream
 // makes their common pipe non-blocking, so both are opened first. The streams of worker threads have no handles.
@@ -86,6 +86,7 @@ if (isMainThread || parentPort) {
   searchNodePathOnImport()
   watchRequire()
   proxyHttp2()
+  warnOfCallsToAws(notify)
 }
 
 module.exports = { handlerFile }

@@ -1,7 +1,7 @@
 'use strict'
 // Sends a request for an AWS host to the local endpoint if it is signed with the placeholder key, which AWS would refuse. Requests with
-// another key or without a signature stay as they are, except for those for the public keys of a user pool that the emulator has.
-// _lambdainvoke_redirect.py has the same rules for Python.
+// another key or without a signature stay as they are, with a warning. There are two exceptions: Cognito's unsigned operations if the project
+// has a user pool, and the public keys of a pool that the emulator has. _lambdainvoke_redirect.py has the same rules for Python.
 //
 // preload.cjs loads this file. It also works alone, with `node --require`, so it must require no other script. It reads
 // LAMBDAINVOKE_PLACEHOLDER_KEY, AWS_ENDPOINT_URL and AWS_ENDPOINT_URL_<SERVICE>. The launcher also sets _LAMBDAINVOKE_IS_BUILD.
@@ -49,7 +49,19 @@ function findPoolService (host, path) {
   return service
 }
 
-const findService = (authorization, host, path) => findSignedService(authorization, path) ?? findPoolService(host, path)
+const COGNITO_HOST = /^cognito-(idp|identity)(-fips)?\./i
+const USER_POOL_MARK = `${__dirname}/has-user-pool` // the server's scratch.c creates it, maybe after this process has started
+
+// SignUp, InitiateAuth, GetId and the like have no signature, and carry a password, a code or a token.
+function findUnsignedService (authorization, host, path) {
+  const name = COGNITO_HOST.exec(host)?.[1].toLowerCase()
+  if (!name || authorization || path !== '/' || !require('node:fs').existsSync(USER_POOL_MARK)) return undefined
+  return name === 'idp' ? 'cognito_identity_provider' : 'cognito_identity'
+}
+
+function findService (authorization, host, path) {
+  return findSignedService(authorization, path) ?? findUnsignedService(authorization, host, path) ?? findPoolService(host, path)
+}
 
 // Returns the local endpoint that replaces a host, and the path there. The path stays text, because URL would remove "../" from an S3 key.
 function findLocal (service, host, path) {
@@ -121,6 +133,26 @@ function redirectFetch () {
     const local = findLocalOfFetch(input, init)
     if (!local) return original(input, init)
     return original(local.url, input.url ? new Request(input, init) : init)
+  }
+}
+
+// ---- what is not redirected
+
+const WARNED_HOST = /\.(amazonaws\.com(\.cn)?|api\.aws|on\.aws|amazoncognito\.com)\.?$/i
+
+// Every client connects through a socket, whatever its protocol. The server prints each text once. net.connect passes its arguments as an array.
+function warnOfCallsToAws (notify) {
+  if (!KEY) return
+  const { prototype } = require('node:net').Socket
+  const { connect } = prototype
+  prototype.connect = function (...args) {
+    const [first, second] = args.flat()
+    const host = first?.host ?? second
+    if (typeof host === 'string' && WARNED_HOST.test(host)) {
+      notify('warning', `${process.env.AWS_LAMBDA_FUNCTION_NAME} connects to real AWS, at ${JSON.stringify(host)}. ` +
+        'To keep the call local, give its client the value of AWS_ENDPOINT_URL as the endpoint')
+    }
+    return connect.apply(this, args)
   }
 }
 
@@ -197,4 +229,4 @@ if (KEY) {
 
 const isKinesisHost = host => Boolean(KEY) && AWS_HOST.test(host) && /\bkinesis\b/.test(host)
 
-module.exports = { hasPlaceholderKey, isKinesisHost }
+module.exports = { hasPlaceholderKey, isKinesisHost, warnOfCallsToAws }
