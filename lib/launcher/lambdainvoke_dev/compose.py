@@ -70,11 +70,14 @@ def _sort(services: dict[str, Any]) -> list[str]:
 
 
 def _list_arguments(service: dict[str, Any], shared: dict[str, str]) -> list[str]:
-    """The framework resolves the variables in a parameter's value, so ${SERVICE.OUTPUT} can become a ${cf:}."""
-    arguments = ["--region", str(service["region"])] if service.get("region") else []
+    """${SERVICE.OUTPUT} becomes a ${cf:}, which synth.py replaces once that service is packaged."""
+
+    def convert(given: str) -> str:
+        return OUTPUT.sub(r"${cf:\1.\2}", PARAM.sub(lambda found: shared.get(found[1], found[0]), given))
+
+    arguments = ["--region", convert(str(service["region"]))] if service.get("region") else []
     for name, given in (shared | _read_params(service)).items():
-        value = OUTPUT.sub(r"${cf:\1.\2}", PARAM.sub(lambda found: shared.get(found[1], found[0]), given))
-        arguments += ["--param", f"{name}={value}"]
+        arguments += ["--param", f"{name}={convert(given)}"]
     return arguments
 
 

@@ -12,14 +12,14 @@ from pathlib import Path
 from typing import Any
 
 from . import cache, cdk, identity, serverless, tools
-from .find import NOT_SEARCHED, Kind, Project
+from .find import COMPOSE_FILES, NOT_SEARCHED, Kind, Project
 from .options import Options
 
 FILES_MAX = 20_000
 HASHED_BYTES_MAX = 256 << 10
 PATH_PART = re.compile(rb"""[/'"`]([\w-]*)""")  # ../orders, join("..", "orders") or "@shop/orders"
 PACKAGE_NAME = re.compile(rb'"name"\s*:\s*"(?:@[^/"]*/)?([\w-]*)')
-ONLY_LISTS_PROJECTS = re.compile(r"serverless-compose\.ya?ml|.*(\.md|\.lock|-lock\.json|-lock\.yaml)")
+ONLY_LISTS_PROJECTS = re.compile(r".*(\.md|\.lock|-lock\.json|-lock\.yaml)")
 
 
 def _locate(project: Project) -> Path:
@@ -81,7 +81,7 @@ def hash_folders(projects: list[Project], options: Options) -> dict[Path, dict[s
         digests[top].update(b"%s\0%s\0" % (bytes(file), content))
         if file.name == "package.json":
             names[top].update(PACKAGE_NAME.findall(content))
-        if not ONLY_LISTS_PROJECTS.fullmatch(file.name):
+        if file.name not in COMPOSE_FILES and not ONLY_LISTS_PROJECTS.fullmatch(file.name):
             mentions[top].update(PATH_PART.findall(content))
 
     def may_read(own: Path, other: Path) -> bool:

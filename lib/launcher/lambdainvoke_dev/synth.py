@@ -7,8 +7,9 @@ postponed while another is unbuilt or broken, and is packaged again if such a va
 from __future__ import annotations
 
 import json
+import re
 import tempfile
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +19,7 @@ from .options import Options
 from .terminal import Refusal, say
 
 POSTPONED = 75  # an exit status; placeholders.cjs knows it too
+OUTPUT = re.compile(r"\$\{(cf:[\w-]+\.\w+)\}")  # in the arguments that compose.py gives a service
 
 
 @dataclass
@@ -31,6 +33,21 @@ class _Job:
     def is_broken(self) -> bool:
         """Whether it has failed although it lacked no value."""
         return self.status not in (None, 0, POSTPONED) and all(self.answers.values())
+
+
+def _list_outputs(project: Project) -> list[str]:
+    """Returns the keys of the outputs in a service's arguments. Its own are there if the params of a stage have them."""
+    keys = OUTPUT.findall(" ".join(project.arguments))
+    return [key for key in keys if not key.startswith(f"cf:{project.name}.")]
+
+
+def _fill_outputs(project: Project, offered: dict[str, Any]) -> Project:
+    """The framework needs some settings, such as the region and the profile, before it can resolve a ${cf:}."""
+
+    def fill(found: re.Match[str]) -> str:
+        return str(offered[found[1]]["text"]) if found[1] in offered else found[0]
+
+    return replace(project, arguments=tuple(OUTPUT.sub(fill, word) for word in project.arguments))
 
 
 class Synthesis:
@@ -118,16 +135,30 @@ class Synthesis:
     def _package(self, job: _Job) -> None:
         offered = self._offer(job)
         may_wait = job.status is None and any(each.status != 0 for each in self._jobs if each is not job)
-        with tempfile.TemporaryDirectory() as folder:
-            given, asked = Path(folder, "given"), Path(folder, "asked")
-            status = POSTPONED if may_wait else None
-            given.write_text(json.dumps({"values": offered, "askedFile": str(asked), "postponeStatus": status}))
-            asked.touch()
-            job.status = serverless.package(job.project, self._options, given)
-            job.answers = {key: offered.get(key) for key in map(json.loads, asked.read_bytes().splitlines())}
+        project = _fill_outputs(job.project, offered)
+        keys = _list_outputs(job.project)
+        missing = [key for key in keys if key not in offered]
+        if missing and may_wait:
+            job.status = POSTPONED
+        else:
+            job.status, asked = self._run_framework(project, offered, POSTPONED if may_wait else None)
+            keys += asked
+        job.answers = {key: offered.get(key) for key in keys}
         if job.status == POSTPONED:
             unknown = ", ".join(f"${{{key}}}" for key, answer in job.answers.items() if not answer)
-            say(f"{job.project.file} is built later, because another project may provide {unknown}")
+            say(f"{project.file} is built later, because another project may provide {unknown}")
         elif job.status == 0:
-            serverless.write_samconfig(job.project, self._options)
-            references.link(job.project, [self._values[key] for key, answer in job.answers.items() if answer])
+            serverless.write_samconfig(project, self._options)
+            references.link(project, [self._values[key] for key, answer in job.answers.items() if answer])
+        elif missing:
+            names = ", ".join(key.removeprefix("cf:") for key in missing)
+            say(f"the Compose file gives {project.name} these outputs, which no service has: {names}")
+
+    def _run_framework(self, project: Project, offered: dict[str, Any], postpone: int | None) -> tuple[int, list[str]]:
+        """Returns the exit status, and the keys that the service has asked for."""
+        with tempfile.TemporaryDirectory() as folder:
+            given, asked = Path(folder, "given"), Path(folder, "asked")
+            given.write_text(json.dumps({"values": offered, "askedFile": str(asked), "postponeStatus": postpone}))
+            asked.touch()
+            status = serverless.package(project, self._options, given)
+            return status, [json.loads(line) for line in asked.read_bytes().splitlines()]

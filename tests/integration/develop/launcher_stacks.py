@@ -145,6 +145,27 @@ def compose_names_the_services_and_their_parameters():
         assert error in folder.run("app/serverless-compose.yml", status=1)
 
 
+def an_output_of_compose_sets_the_region_and_the_profile():
+    infra = "service: infra\nprovider: {name: aws, region: eu-central-1}\nresources: {Outputs: {region: {Value: '${self:provider.region}'}, who: {Value: %s}}}"
+    show = "\npackage: {excludeDevDependencies: false}\nfunctions: {show: {handler: app.handler, environment: {TEXT: '${self:provider.profile, \"\"}'}}}"
+    compose = """services:
+  api: {path: api, params: {region: '${infra.region}', profile: '${infra.who}'}}
+  web: {path: web, region: '${infra.region}'}
+  infra: {path: infra}"""
+    folder = without_schema(with_frameworks({
+        "serverless-compose.yml": compose, "infra/serverless.yml": infra % "ada", "api/app.py": SHOW, "web/app.py": SHOW,
+        "api/serverless.yml": "service: api\nprovider: {name: aws, runtime: python3.11, timeout: 28, region: '${param:region}', profile: '${param:profile}'}" + show,
+        "web/serverless.yml": "service: web\nprovider: {name: aws, runtime: python3.11, timeout: 28}" + show}))
+    with folder.start() as dev:
+        variables = invoke(dev, "api-dev-show")
+        assert [variables["AWS_REGION"], variables["TEXT"]] == ["eu-central-1", "ada"], variables
+        assert "--stage dev --region eu-central-1" in dev.read_log(), dev.read_log()
+        folder.save("infra/serverless.yml", infra % "bob")
+        wait_until("the new output", lambda: invoke(dev, "api-dev-show")["TEXT"] == "bob")
+    folder.save("serverless-compose.yml", compose.replace("'${infra.region}',", "'${infra.typo}',"))
+    assert "which no service has: infra.typo" in folder.run("--synth", "--reuse", status=1)
+
+
 def a_deeper_project_is_offered_and_a_failed_one_is_left_out():
     folder = Folder({"template.json": HELLO, "infra/cdk.json": '{"app": "false"}', "infra/package.json": '{"dependencies": {"absent": "1"}}'})
     [together] = list_commands(folder.run("--dry-run"))
@@ -471,7 +492,8 @@ def a_save_builds_and_delays_only_its_own_service():
 
 def a_project_is_built_for_each_folder_that_it_reaches():
     folder = Folder({**CDK_APP, "b/template.json": HELLO, "c/template.json": HELLO, "c/package.json": '{"name": "pricing"}',
-                     "b/x.ts": "import '../c/x'", "README.md": "See ./b and ./c", "serverless-compose.yml": "services: {c: {path: ./c}}"})
+                     "b/x.ts": "import '../c/x'", "README.md": "See ./b and ./c", "serverless-compose.yml": "services: {c: {path: ./c}}",
+                     **{f"serverless-compose.{suffix}": '{"services": {"c": {"path": "./c"}}}' for suffix in ("ts", "js", "json")}})
 
     def is_built_after_a_save():
         folder.run("--synth", "infra", "b", "c")
@@ -538,6 +560,7 @@ if __name__ == "__main__":
     if not (FRAMEWORKS / "serverless").is_dir():
         skip("the Serverless Framework is missing: make all-deps")
     run_all(each_command_of_the_question_works, services_see_the_values_of_later_projects, compose_names_the_services_and_their_parameters,
+            an_output_of_compose_sets_the_region_and_the_profile,
             a_deeper_project_is_offered_and_a_failed_one_is_left_out, unconnected_stacks_get_advice, an_output_is_reused_until_a_file_changes,
             a_login_or_another_version_has_a_remedy, osls_4_can_require_modules_and_gets_placeholders,
             builds_get_a_default_region_but_no_variable, a_failed_service_of_compose_is_left_out,
