@@ -1,13 +1,18 @@
-/* overview.c - all functions with their counts, a short row each: what a page or a command line lists. */
+/* overview.c - the admin routes that list all functions, function URLs and topics, with a short row for each. The web
+ * console and the command line call them. */
 #include <stdlib.h>
 
+#include <lambdainvoke/services.h>
+
 #include "api/request.h"
+#include "json/scan.h"
 
 enum { FUNCTIONS_SHOWN = 1000 };
 
 typedef struct overview {
     lii_json_writer w;
     li_engine *engine;
+    const char *function; /* whose URLs are being written */
 } overview;
 
 static void write_function(void *user, const li_function_info *info)
@@ -50,6 +55,76 @@ static void list_functions(lii_request *request)
     lii_reply(request, 200);
 }
 
+/* The annotation "Urls" has a configuration for each qualifier. */
+static void write_urls(void *user, const char *json, size_t len)
+{
+    lii_json_value urls = lii_json_get(lii_json_root(json, len), "Urls", LI_Z);
+    lii_json_value qualifier, config;
+    overview *o = user;
+    size_t at = 0;
+
+    while (lii_json_next(urls, &at, &qualifier, &config)) {
+        lii_json_value id = lii_json_get(config, "Id", LI_Z);
+
+        if (id.type != LII_JSON_STRING || qualifier.type != LII_JSON_STRING)
+            continue;
+        lii_json_open(&o->w, '{');
+        lii_json_member_string(&o->w, "FunctionName", o->function, LI_Z);
+        lii_json_key(&o->w, "Qualifier");
+        lii_json_raw(&o->w, qualifier.ptr, qualifier.len);
+        lii_json_key(&o->w, "Id");
+        lii_json_raw(&o->w, id.ptr, id.len);
+        lii_json_close(&o->w, '}');
+    }
+}
+
+static void write_urls_of_function(void *user, const li_function_info *info)
+{
+    overview *o = user;
+
+    o->function = info->name;
+    li_function_get_annotations(o->engine, info->name, LI_Z, write_urls, o, NULL);
+}
+
+static void list_urls(lii_request *request)
+{
+    overview o = { .engine = request->engine };
+
+    lii_reply_list(request, &o.w, "Urls");
+    li_function_each(request->engine, NULL, 0, SIZE_MAX, write_urls_of_function, &o);
+    lii_json_close(&o.w, ']');
+    lii_json_close(&o.w, '}');
+    lii_reply(request, 200);
+}
+
+static void write_topic(void *user, const char *arn, const li_local_topic_options *options)
+{
+    lii_json_writer *w = user;
+
+    (void)options;
+    lii_json_open(w, '{');
+    lii_json_member_string(w, "Name", strrchr(arn, ':') + 1, LI_Z);
+    lii_json_member_string(w, "Arn", arn, LI_Z);
+    lii_json_close(w, '}');
+}
+
+static void list_topics(lii_request *request)
+{
+    lii_json_writer w;
+
+    lii_reply_list(request, &w, "Topics");
+    if (li_local_topic_each(request->engine, write_topic, &w) != LI_OK) {
+        lii_reply_error(request, 500, "ServiceException", "Service", "out of memory");
+        return;
+    }
+    lii_json_close(&w, ']');
+    lii_json_close(&w, '}');
+    lii_reply(request, 200);
+}
+
 const lii_route lii_overview_routes[] = {
-    { "GET", "/_lambdainvoke/functions", "functions", list_functions, LII_DOCUMENT, LII_ADMIN }, LII_ROUTES_END
+    { "GET", "/_lambdainvoke/functions", "functions", list_functions, LII_DOCUMENT, LII_ADMIN },
+    { "GET", "/_lambdainvoke/urls", "urls", list_urls, LII_DOCUMENT, LII_ADMIN },
+    { "GET", "/_lambdainvoke/topics", "topics", list_topics, LII_DOCUMENT, LII_ADMIN },
+    LII_ROUTES_END
 };

@@ -136,6 +136,7 @@ async function code_view() {
   pick.ariaLabel = "File";
   await open();
   return [
+    code_warning(),
     line(pick, small(`${f.Configuration.Runtime}, ${handler}`)),
     code,
     line(
@@ -155,6 +156,11 @@ async function code_view() {
   ];
 }
 
+// The server stores uploaded code in any case, and refuses it only at the first invocation.
+const code_warning = () =>
+  !state.allows_code &&
+  el("p", { id: "no-code", className: "warn" }, "This server does not run code that you write here. To run it, start the server again with --allow-code.");
+
 function new_view() {
   const code = editor("    ", { id: "code", name: "code", value: LANGUAGES.python[2] });
   const language = choice("language", [
@@ -167,6 +173,7 @@ function new_view() {
   };
   return [
     el("h1", {}, "New function"),
+    code_warning(),
     form(
       [
         ["Name", text("name", "", "hello")],

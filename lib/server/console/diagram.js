@@ -303,10 +303,10 @@ function fill_picker(picker, chosen) {
 
 async function application_view() {
   const load = async () => {
-    const [{ Triggers: triggers }, { Links: links }, { Queues: queues }, { Apis: apis }] = await Promise.all(
-      ["triggers", "links", "queues", "apis"].map((p) => get(own + p)),
+    const [{ Triggers: triggers }, { Links: links }, { Queues: queues }, { Apis: apis }, { Urls: urls }] = await Promise.all(
+      ["triggers", "links", "queues", "apis", "urls"].map((p) => get(own + p)),
     );
-    return { functions: state.functions, problems: state.problems, center: state.detail, triggers, links, queues, apis };
+    return { functions: state.functions, problems: state.problems, center: state.detail, triggers, links, queues, apis, urls };
   };
   const routes = el("section", { ariaLabel: "Routes" });
   const picker = el("select", {
@@ -325,7 +325,7 @@ async function application_view() {
     let n = 0;
     const parts = connected_parts(nodes).filter((part) => n + part.length <= NODE.most && (n += part.length));
     fill_picker(picker, center?.name ?? ALL);
-    fill(routes, routes_table(data.triggers, data.apis));
+    fill(routes, routes_table(data.triggers, data.apis, data.urls));
     $(".scroll", routes)?.scrollTo(0, scrolled);
     fill(
       diagram,

@@ -35,6 +35,7 @@ const resource_name = (arn) =>
 const short_resource = (arn) => cut_middle(without_hash(resource_name(arn)), NAME_WIDTH.list);
 function cause_of(v, name_of = resource_name) {
   if (v.HttpRequest) return v.HttpRequest;
+  if (v.Cause === "kafka" && v.Source?.includes("cluster/")) return `${label_of("msk")} ${v.Source.split("#").at(-1)}`;
   if (v.Cause) return `${CAUSES[v.Cause] ?? label_of(v.Cause)} ${name_of(v.Source ?? "")}`.trim();
   return v.InvocationType === "Event" ? "Asynchronous Invoke" : "Invoke";
 }

@@ -343,7 +343,7 @@ $("#find").oninput = list_functions;
 $("#all").onchange = list_journal;
 $("#fold").onclick = () => ($("#fold").ariaExpanded = String(document.body.classList.toggle("journal")));
 (async () => {
-  [state.kinds] = await Promise.all([get(own + "trigger-kinds"), live()]);
+  [state.kinds, { AllowsCode: state.allows_code }] = await Promise.all([get(own + "trigger-kinds"), get(own + "apis"), live()]);
   if (!location.hash && state.functions.length && innerWidth > 760) history.replaceState(null, "", `#/${ALL}/application`);
   addEventListener("hashchange", go); // not before it is known which functions there are
   await go();

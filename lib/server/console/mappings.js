@@ -26,8 +26,9 @@ function seconds_of(text) {
   return seconds;
 }
 
-function mapping_body(kind, fields) {
-  const said = Object.fromEntries(kind.fields.map((f) => [f.name, read(read_field(f, fields))]));
+// values: the result of read_fields. fields: the form's elements.
+function mapping_body(kind, values, fields) {
+  const said = Object.fromEntries(Object.entries(values).map(([name, json]) => [name, read(json)]));
   const access = [
     said.secret && { Type: said.auth ?? (kind.kind === "msk" ? "SASL_SCRAM_512_AUTH" : "BASIC_AUTH"), URI: said.secret },
     said.virtualHost && { Type: "VIRTUAL_HOST", URI: said.virtualHost },

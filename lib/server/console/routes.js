@@ -1,4 +1,4 @@
-// routes.js - the table of API routes in the Application view. A GET route is a link, and route_form.js sends any other request.
+// routes.js - the table of API routes and function URLs in the Application view. A GET route is a link, and route_form.js sends any other request.
 
 const ROUTES_SHOWN = 300;
 
@@ -43,7 +43,28 @@ function route_row({ trigger: t, method, path, base }) {
   );
 }
 
-function routes_table(triggers, apis) {
+// Both forms of a function URL. Under its own host name, a web page has working absolute links, and another origin than the console's.
+function function_url_links(id) {
+  const port = location.port && ":" + location.port,
+    by_host = `${location.protocol}//${id}.lambda-url.${state.place.Region}.localhost${port}/`;
+  return [
+    el("div", {}, el("a", { className: "url", href: by_host, target: "_blank", rel: "noreferrer" }, by_host)),
+    small(`or, if a client cannot resolve that name: ${location.origin}/_aws/lambda-url/${id}/`),
+  ];
+}
+
+function url_row({ FunctionName: name, Qualifier, Id }) {
+  const label = short_function(name) + (Qualifier && ":" + Qualifier);
+  return tr(
+    td("ANY"),
+    mono(function_url_links(Id)),
+    mono(el("a", { href: `#/${name}/invocations`, title: name }, label)),
+    td(stopped_mark(name) || small("function URL")),
+    td(),
+  );
+}
+
+function routes_table(triggers, apis, urls) {
   const ports = new Map(apis.map((api) => [api.ApiId, api]));
   const routes = triggers
     .filter((t) => /^apigw-(rest|http|ws)$/.test(t.Kind))
@@ -52,10 +73,11 @@ function routes_table(triggers, apis) {
       return { trigger, method, path, base: base_url_of(trigger, ports) };
     })
     .sort((a, b) => a.base.localeCompare(b.base) || a.path.localeCompare(b.path) || a.method.localeCompare(b.method));
-  if (routes.length === 0) return [];
+  const n = urls.length + routes.length;
+  if (n === 0) return [];
   return [
     h2("Routes"),
-    rows("routes", routes.slice(0, ROUTES_SHOWN).map(route_row)),
-    routes.length > ROUTES_SHOWN && quiet(`These are the first ${ROUTES_SHOWN} of ${plural(routes.length, "route")}.`),
+    rows("routes", [...routes, ...urls].slice(0, ROUTES_SHOWN).map((each) => (each.trigger ? route_row(each) : url_row(each)))),
+    n > ROUTES_SHOWN && quiet(`These are the first ${ROUTES_SHOWN} of ${plural(n, "route")}.`),
   ];
 }

@@ -6,46 +6,34 @@ const at_path = (date, name, rest) => `/${date}/functions/${enc(name)}/${rest}`;
 const async_path = (name, rest = "") => at_path("2019-09-25", name, "event-invoke-config" + rest);
 const url_path = (name, rest = "url") => at_path("2021-10-31", name, rest);
 
-// What is there for a destination to be typed after: the local queues, and the other functions.
-async function target_list() {
-  const { Partition, Region, Account } = state.place,
-    { Queues } = await get(own + "queues"),
-    arn = (service, name) => `arn:${Partition}:${service}:${Region}:${Account}:${name}`;
-  return el(
-    "datalist",
-    { id: "targets" },
-    [...Queues.map((q) => arn("sqs", q.Name)), ...state.functions.slice(0, 50).map((f) => arn("lambda", "function:" + f.FunctionName))].map(
-      (value) => el("option", { value }),
-    ),
-  );
-}
+const DEAD_LETTER_TYPES = ["queue", "topic"],
+  DESTINATION_TYPES = ["queue", "topic", "function"];
 
 async function settings_view() {
   const name = state.name,
     config = await get(lambda + enc(name) + "/configuration");
-  const [concurrency, events, urls, targets] = await Promise.all([
+  const [concurrency, events, urls, resources] = await Promise.all([
     get(at_path("2019-09-30", name, "concurrency")),
     get(async_path(name, "/list")),
     get(url_path(name, "urls")),
-    target_list(),
+    load_resources(),
   ]);
   const queue = events.FunctionEventInvokeConfigs.find((c) => c.FunctionArn.endsWith("$LATEST")) ?? {},
     to = queue.DestinationConfig ?? {};
-  const target = (field, value) => {
-    const e = text(field, value ?? "", "arn:…");
-    e.setAttribute("list", "targets");
+  const offers = el("div");
+  const target = (field, value, types = DESTINATION_TYPES) => {
+    const e = text(field, value ?? "", "name or arn:…");
+    offers.append(offer(e, names_of(resources, types)));
     return e;
   };
+  const arn_in = (field, label, types = DESTINATION_TYPES) => complete_arn(resources, types, label, field.value.trim());
   const variables = Object.entries(config.Environment?.Variables ?? {})
     .map(([k, v]) => `${k}=${/[\r\n]|^"/.test(v) ? JSON.stringify(v) : v}`)
     .join("\n");
-  // By its own name, what a function shows in a browser has an origin of its own, and not that of this page.
-  const url = urls.FunctionUrlConfigs[0],
-    port = location.port && ":" + location.port;
-  const address = url && `${location.protocol}//${url.FunctionUrl.split("/").at(-2)}.lambda-url.${state.place.Region}.localhost${port}/`;
+  const url = urls.FunctionUrlConfigs[0];
 
   return [
-    targets,
+    offers,
     el(
       "div",
       { className: "two" },
@@ -65,7 +53,7 @@ async function settings_view() {
               el("textarea", { name: "environment", value: variables, spellcheck: false, placeholder: "NAME=VALUE, one per line" }),
               'Write a multi-line value as a JSON string: "line 1\\nline 2"',
             ],
-            ["Dead-letter queue", target("dead", config.DeadLetterConfig?.TargetArn), "Receives asynchronous events that failed all attempts"],
+            ["Dead-letter queue", target("dead", config.DeadLetterConfig?.TargetArn, DEAD_LETTER_TYPES), "Receives asynchronous events that failed all attempts"],
           ],
           "Save",
           async (f) => {
@@ -88,7 +76,7 @@ async function settings_view() {
               MemorySize: +f.memory.value,
               Runtime: f.runtime.value || undefined,
               Handler: f.handler.value || undefined,
-              DeadLetterConfig: { TargetArn: f.dead.value.trim() },
+              DeadLetterConfig: { TargetArn: arn_in(f.dead, "Dead-letter queue", DEAD_LETTER_TYPES) },
               Environment: { Variables },
             });
             head();
@@ -101,7 +89,7 @@ async function settings_view() {
         h2("Function URL"),
         url
           ? [
-              el("p", {}, el("a", { id: "url", href: address, target: "_blank", rel: "noreferrer" }, address)),
+              el("div", { id: "url" }, function_url_links(url.FunctionUrl.split("/").at(-2))),
               line(
                 small(
                   `Auth type: ${url.AuthType}, invoke mode: ${url.InvokeMode}`,
@@ -144,16 +132,16 @@ async function settings_view() {
               "The first retry waits one minute, and the second two minutes",
             ],
             ["Maximum event age", number("age", queue.MaximumEventAgeInSeconds ?? 21600), "seconds; older events are discarded"],
-            ["On success", target("good", to.OnSuccess?.Destination), "Destination: ARN of a queue, topic, event bus or function"],
-            ["On failure", target("bad", to.OnFailure?.Destination), "Destination: as above, or an S3 bucket"],
+            ["On success", target("good", to.OnSuccess?.Destination), "Destination: a queue, topic or function, or the ARN of an event bus"],
+            ["On failure", target("bad", to.OnFailure?.Destination), "Destination: as above, or the ARN of an S3 bucket"],
           ],
           "Save",
           async (f) => {
-            const destination = (e) => (e.value.trim() ? { Destination: e.value.trim() } : {});
+            const destination = (e, label) => (e.value.trim() ? { Destination: arn_in(e, label) } : {});
             await ask("PUT", async_path(name), {
               MaximumRetryAttempts: +f.retries.value,
               MaximumEventAgeInSeconds: +f.age.value,
-              DestinationConfig: { OnSuccess: destination(f.good), OnFailure: destination(f.bad) },
+              DestinationConfig: { OnSuccess: destination(f.good, "On success"), OnFailure: destination(f.bad, "On failure") },
             });
             head();
           },

@@ -8,19 +8,44 @@ const summary = (t) =>
 const label_of = (kind) => state.kinds?.find((k) => k.kind === kind)?.label ?? kind;
 const source_of = (t) => t.Options.expression || t.SourceArn.split(":").slice(5).join(":") || t.Id;
 
-// What a field of a form is filled in with, and how it is read again: as JSON, "" when it is left out.
+// The resources that a field can name, by "KIND.FIELD" or by the field alone.
+const RESOURCE_TYPES = {
+  "sqs.queue": ["queue"],
+  "kinesis.stream": ["stream"],
+  "dynamodb.stream": ["table"],
+  "sns.topic": ["topic"],
+  "msk.cluster": ["cluster"],
+  "msk.topic": ["Kafka topic"],
+  "sns.targetArn": ["queue"],
+  "s3.targetArn": ["queue", "topic"],
+  targetArn: ["queue", "topic", "stream"],
+  deadLetterArn: ["queue"],
+  onFailureArn: ["queue", "topic"],
+};
+const types_of = (kind, f) => RESOURCE_TYPES[`${kind.kind}.${f.name}`] ?? RESOURCE_TYPES[f.name];
+// The API has no default for these lists, but AWS's console ticks them.
+const TICKED = { "s3.events": ["s3:ObjectCreated:*"] };
+
+// The server's errors name an option, or a member of CreateEventSourceMapping. The form shows labels.
+function with_labels(kind, message) {
+  const find = (name) => kind.fields.find((f) => [f.name, MEMBERS[f.name]].some((n) => n?.toLowerCase() === name.toLowerCase()));
+  return message.replace(/^\w+(?=: | must )|(?<= at ')\w+(?=')/g, (name) => find(name)?.label ?? name);
+}
+
+// Returns the input element for a field.
 const LINES = { list: "one per line", keyvalue: "NAME=VALUE, one per line" };
-function control(f, versions) {
+function control(kind, f, versions) {
   const name = f.name,
     standard = f.default === undefined ? "" : String(f.default),
     required = f.required;
   if (f.type === "bool") return el("input", { name, type: "checkbox", checked: f.default === true, required });
   if (name === "qualifier") return choice(name, versions, standard);
   if (f.type === "list" && f.enum) {
+    const ticked = TICKED[`${kind.kind}.${name}`] ?? f.default ?? [];
     return el(
       "div",
       { className: "many", role: "group", ariaLabel: f.label },
-      f.enum.map((v) => el("label", {}, el("input", { name, type: "checkbox", value: v }), v)),
+      f.enum.map((v) => el("label", {}, el("input", { name, type: "checkbox", value: v, checked: ticked.includes(v) }), v)),
     );
   }
   if (f.enum) return choice(name, f.required || f.default !== undefined ? f.enum : [["", "–"], ...f.enum], standard);
@@ -32,11 +57,12 @@ function control(f, versions) {
     type: f.type === "integer" ? "number" : "text",
     min: f.type === "integer" ? f.min : undefined,
     max: f.type === "integer" ? f.max : undefined,
-    placeholder: standard,
+    placeholder: f.type === "arn" ? `${types_of(kind, f) ? "name or " : ""}arn:…` : standard,
     spellcheck: false,
     autocomplete: "off",
   });
 }
+// Returns a field's value as JSON, or "" if it is left out.
 function read_field(f, fields) {
   const at = fields[f.name],
     text = at.value?.trim() ?? "",
@@ -64,7 +90,24 @@ function read_field(f, fields) {
   return text; // as it was written: numbers may be longer than a script can hold
 }
 
-function trigger_form(versions) {
+// Returns the values of all fields by their names, as read_field does, with names completed to ARNs.
+function read_fields(kind, fields, resources) {
+  const value_of = (f) => {
+    const json = read_field(f, fields),
+      types = f.type === "arn" && types_of(kind, f);
+    return json && types ? JSON.stringify(complete_arn(resources, types, f.label, JSON.parse(json))) : json;
+  };
+  return Object.fromEntries(kind.fields.map((f) => [f.name, value_of(f)]));
+}
+
+// Returns the labels of the required fields that are empty.
+function list_missing(kind, form) {
+  const is_filled = (e) => (e.type === "checkbox" ? e.checked : e.value.trim() !== "");
+  const is_missing = (f) => f.required && ![...form.elements].some((e) => e.name === f.name && is_filled(e));
+  return kind.fields.filter(is_missing).map((f) => f.label);
+}
+
+function trigger_form(versions, resources) {
   const kinds = state.kinds,
     fields = el("div", { className: "form" });
   const help = el("section", { className: "help", ariaLabel: "Preview", ariaLive: "polite" });
@@ -83,26 +126,35 @@ function trigger_form(versions) {
   let kind,
     turn = 0,
     timer = 0;
+  const values = () => read_fields(kind, f_all.elements, resources);
   const body = () =>
-    `{"Kind":${JSON.stringify(kind.kind)},"FunctionName":${JSON.stringify(state.name)},"ByForm":true,"Options":{${kind.fields
-      .map((f) => [f.name, read_field(f, f_all.elements)])
+    `{"Kind":${JSON.stringify(kind.kind)},"FunctionName":${JSON.stringify(state.name)},"ByForm":true,"Options":{${Object.entries(values())
       .filter((m) => m[1] !== "")
       .map((m) => `${JSON.stringify(m[0])}:${m[1]}`)
       .join()}}`;
 
+  async function submit() {
+    const missing = list_missing(kind, f_all);
+    if (missing.length > 0) throw new Error(`Fill in the required fields: ${missing.join(", ")}.`);
+    try {
+      if (is_polled(kind)) await ask("POST", mappings, mapping_body(kind, values(), f_all.elements));
+      else await ask("POST", own + "triggers", body() + "}");
+    } catch (e) {
+      throw new Error(with_labels(kind, e.message));
+    }
+    await draw();
+  }
   async function preview() {
     const mine = ++turn,
       sample = f_all.elements.sample?.value.trim();
-    const missing = [...f_all.elements]
-      .filter((e) => e.required && !(e.type === "checkbox" ? e.checked : e.value.trim()))
-      .map((e) => kind.fields.find((f) => f.name === e.name).label);
+    const missing = list_missing(kind, f_all);
     let told;
     if (missing.length > 0) {
       fill(help, h2("Preview"), el("p", { className: "mute" }, `Fill in the required fields to see a preview: ${missing.join(", ")}.`));
       return;
     }
     try {
-      if (is_polled(kind)) return fill(help, mapping_help(kind, mapping_body(kind, f_all.elements)));
+      if (is_polled(kind)) return fill(help, mapping_help(kind, mapping_body(kind, values(), f_all.elements)));
       told = await ask(
         "POST",
         own + "trigger-preview",
@@ -123,7 +175,7 @@ function trigger_form(versions) {
             {},
             `${kind.label} invokes ${state.name}${kind.invocationType === "Event" ? " asynchronously" : " synchronously"}.`,
           )
-        : el("p", { id: "wrong", className: "warn" }, told.error),
+        : el("p", { id: "wrong", className: "warn" }, with_labels(kind, told.error ?? "")),
       kind.permission === "policy" &&
         told.isValid &&
         el("p", { className: "mute" }, `The function's resource policy will allow ${kind.principal} to invoke it.`),
@@ -150,13 +202,22 @@ function trigger_form(versions) {
   function show() {
     kind = kinds.find((k) => k.kind === pick.value);
     trigger_form.kind = kind.kind;
+    $(".error", f_all)?.remove();
     const row = (f) => {
-      const c = control(f, versions);
+      const c = control(kind, f, versions),
+        types = types_of(kind, f);
       if (c.name) c.id = "o-" + f.name;
       if (f.type === "bool") return el("div", { className: "wide" }, el("label", {}, c, f.label), f.help && small(f.help));
       return [
         el("label", { htmlFor: c.id }, f.label, f.required && el("span", { className: "mute" }, " *")),
-        el("div", {}, c, f.help && small(f.help), f.type === "date" && is_polled(kind) && small("For example 2026-01-01T12:00:00 (default time zone: UTC)")),
+        el(
+          "div",
+          {},
+          c,
+          types && offer(c, names_of(resources, types)),
+          f.help && small(f.help),
+          f.type === "date" && is_polled(kind) && small("For example 2026-01-01T12:00:00 (default time zone: UTC)"),
+        ),
       ];
     };
     const first = kind.fields.filter((f) => f.required),
@@ -197,14 +258,10 @@ function trigger_form(versions) {
       },
       onsubmit(e) {
         e.preventDefault();
-        attempt(add, async () => {
-          if (is_polled(kind)) await ask("POST", mappings, mapping_body(kind, f_all.elements));
-          else await ask("POST", own + "triggers", body() + "}");
-          await draw();
-        });
+        attempt(add, submit);
       },
     },
-    el("section", {}, line(el("label", { htmlFor: "kind" }, "Source"), pick), fields, line(add)),
+    el("section", {}, el("div", { className: "form" }, el("label", { htmlFor: "kind" }, "Source"), el("div", {}, pick)), fields, line(add)),
     help,
   );
   f_all.noValidate = true; // the host says what is wrong, while it is being written
@@ -285,7 +342,7 @@ function trigger_row(t, happen) {
 
 async function triggers_view() {
   const name = state.name,
-    versions = await qualifiers(name),
+    [versions, resources] = await Promise.all([qualifiers(name), load_resources()]),
     happen = el("section");
   const list = lively(el("section", { ariaLabel: "Triggers" }), async () => {
     const all = (await get(own + "triggers?FunctionName=" + enc(name))).Triggers;
@@ -300,5 +357,5 @@ async function triggers_view() {
     );
   });
   await list.news();
-  return [list, happen, h2("Add a trigger"), trigger_form(versions)];
+  return [list, happen, h2("Add a trigger"), trigger_form(versions, resources)];
 }

@@ -1,6 +1,6 @@
 /* console.c - serves the web console at /. It is one HTML document that the build embeds from ../console, and it gets
- * its data from the API, except for the ports of the template's APIs and its problems, which only the server
- * knows. request.c calls this file before it hands a request to the API. */
+ * its data from the API, except for the ports of the template's APIs, its problems and --allow-code, which only the
+ * server knows. request.c calls this file before it hands a request to the API. */
 #include <string.h>
 #include <strings.h>
 
@@ -76,6 +76,7 @@ static char *print_apis(http_server *h)
         lii_doc_add_string(api, "Url", url);
     }
     pthread_mutex_unlock(&h->lock);
+    lii_doc_add(document, "AllowsCode", cJSON_CreateBool(o->allow_code));
     if (lii_doc_is_complete(document))
         text = cJSON_PrintUnformatted(document);
     cJSON_Delete(document);

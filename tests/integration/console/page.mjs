@@ -157,7 +157,7 @@ const stories = {
   },
   async "a function gets a URL, which has an origin of its own"() {
     await click("#view section + section form button.main");
-    const { href } = await (await page.waitForSelector("#url")).evaluate((a) => ({ href: a.href }));
+    const { href } = await (await page.waitForSelector("#url a")).evaluate((a) => ({ href: a.href }));
     assert.notEqual(new URL(href).origin, host);
     const other = await browser.newPage();
     await other.goto(href);
