@@ -37,7 +37,7 @@ typedef li_status (*li_http_stream)(void *user, li_slice function, li_slice even
 typedef struct li_http_occurrence {
     size_t size;
     li_slice method;             /* required */
-    li_slice target;             /* required: path and query as received; of APIs without the stage; at most 1,000 parameters */
+    li_slice target;             /* required: path and query as received; of APIs without the stage */
     const li_trigger_header *headers; /* in order; need not end in NUL */
     size_t n_headers;            /* at most 128 */
     li_slice body;               /* any bytes */

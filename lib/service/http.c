@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "base/base64.h"
-#include "base/format/query.h"
 #include "base/options.h"
 
 int lii_same_text(li_slice a, const char *b)
@@ -38,6 +37,15 @@ static li_slice put(char **to, li_slice text)
     return copy;
 }
 
+static size_t count_parameters(li_slice query)
+{
+    size_t i, n = query.len > 0;
+
+    for (i = 0; i < query.len; i++)
+        n += query.ptr[i] == '&';
+    return n;
+}
+
 static void split_query(lii_http *h, size_t max)
 {
     const char *p = h->query.ptr, *end = p + h->query.len;
@@ -62,8 +70,6 @@ static li_status check(const li_http_occurrence *given, li_error *err)
         return lii_occurrence_wrong("target", err, "the request target must begin with /");
     if (given->n_headers > LII_HTTP_HEADERS)
         return lii_occurrence_wrong("headers", err, "a request can have at most %d headers", (int)LII_HTTP_HEADERS);
-    if (lii_query_count(given->target) > LII_QUERY_MAX)
-        return lii_occurrence_wrong("target", err, "a request can have at most %d query parameters", (int)LII_QUERY_MAX);
     return li_http_caller_check(given->caller.ptr, given->caller.len, err);
 }
 
@@ -110,7 +116,7 @@ li_status lii_http_keep(lii_occurrence *o, const li_http_occurrence *given, li_e
         return status;
     mark = memchr(g.target.ptr, '?', g.target.len);
     texts = (sizeof *h + room_for(&g) + 15) / 16 * 16;
-    n_parameters = lii_query_count(g.target);
+    n_parameters = mark ? count_parameters(lii_slice(mark + 1, (size_t)(g.target.ptr + g.target.len - mark - 1))) : 0;
     pairs = (g.n_headers + n_parameters) * sizeof(lii_pair);
     h = lii_calloc(lii_engine_allocator(o->engine), 1, texts + pairs + 1);
     if (!h)

@@ -6,8 +6,9 @@
 #include "base/base64.h"
 #include "base/percent.h"
 #include "base/random.h"
+#include "base/table.h"
 
-enum { NAME_MAX_LEN = 256 };
+enum { NAME_MAX_LEN = 256, FEW_PARAMETERS = 64 };
 
 static int is_one_of(li_slice name, const char *const *names)
 {
@@ -124,6 +125,39 @@ static void write_values(lii_json_writer *w, const lii_pair *list, size_t n, siz
     w->needs_comma = 1;
 }
 
+/* Groups a long query by name with a hash table, because comparing each parameter with the others takes quadratic time. */
+static void write_many_parameters(lii_json_writer *w, const lii_pair *list, size_t n, int how)
+{
+    const li_allocator *allocator = w->out->allocator;
+    void **next = lii_calloc(allocator, n, sizeof *next); /* next[i] points to the entry of the next parameter of that name */
+    lii_pair *group = lii_calloc(allocator, n, sizeof *group);
+    lii_table first_of;
+
+    lii_table_init(&first_of, allocator);
+    if (!next || !group || lii_table_reserve(&first_of, n) != LI_OK) {
+        w->out->status = LI_E_NOMEM;
+        goto done;
+    }
+    for (size_t i = n; i-- > 0;)
+        lii_table_put(&first_of, list[i].name.ptr, list[i].name.len, &next[i], &next[i]);
+    lii_json_open(w, '{');
+    for (size_t i = 0; i < n; i++) {
+        size_t n_group = 0;
+
+        if (lii_table_get(&first_of, list[i].name.ptr, list[i].name.len) != &next[i])
+            continue;
+        for (void **entry = &next[i]; entry; entry = *entry)
+            group[n_group++] = list[entry - next];
+        lii_json_key_text(w, list[i].name.ptr, list[i].name.len);
+        write_values(w, group, n_group, 0, how, 0);
+    }
+    lii_json_close(w, '}');
+done:
+    lii_table_fini(&first_of);
+    lii_free(allocator, group);
+    lii_free(allocator, next);
+}
+
 /* An object; null_if_empty 1: null instead of {}. */
 void lii_http_write_map(lii_json_writer *w, const lii_pair *list, size_t n, int how, int names, int is_header, int null_if_empty)
 {
@@ -131,6 +165,10 @@ void lii_http_write_map(lii_json_writer *w, const lii_pair *list, size_t n, int 
 
     if (n == 0 && null_if_empty) {
         lii_json_null(w);
+        return;
+    }
+    if (!is_header && n > FEW_PARAMETERS) {
+        write_many_parameters(w, list, n, how);
         return;
     }
     lii_json_open(w, '{');

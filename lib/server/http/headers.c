@@ -3,7 +3,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/format/query.h"
 #include "base/private.h"
 #include "server/http/http.h"
 
@@ -152,8 +151,6 @@ const char *headers_check(const request *r, const char *method, const char *vers
     *status = 414;
     if (of->target.len > r->http->context->options.line_bytes)
         return "The request line is too long. Shorten the URL, or raise the server's --line-bytes.";
-    if (lii_query_count(of->target) > LII_QUERY_MAX)
-        return "The request has more than the maximum of 1,000 query parameters. Send them in the body.";
     *status = 431;
     if (r->n_headers > MAX_HEADERS)
         return "The request has more than the maximum of 100 headers.";

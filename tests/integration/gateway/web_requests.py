@@ -57,8 +57,9 @@ def cookies(n, size):
 
 
 def large_requests_get_their_response(url):
-    for n in 255, 300, 500, 1000:
+    for n in 255, 300, 500, 1500:
         assert send(url, parameters(n))[1]["parameters"] == n
+    assert send(url, "a&" * 4000)[1]["parameters"] == 1
     for text in cookies(1, 9000), cookies(1, 16000), cookies(4, 3072), cookies(200, 60):
         for body in None, b"x" * 200000:
             assert send(url, body=body, Cookie=text)[1]["cookies"] == text
@@ -67,8 +68,7 @@ def large_requests_get_their_response(url):
 
 def a_request_that_cannot_fit_does_not_run_its_function(url):
     n_calls = send(url)[1]["calls"]
-    for query in parameters(1001), "a&" * 4000, "a&" * 10000:
-        assert send(url, query)[0] == 414
+    assert send(url, "a&" * 10000)[0] == 414
     statuses = [send(url, Cookie="a=1; " * n)[0] for n in [*range(200, 850, 10), 2000]]
     assert statuses == sorted(statuses) and set(statuses) == {200, 431}, statuses
     assert send(url)[1]["calls"] == n_calls + statuses.count(200) + 1

@@ -55,21 +55,23 @@ END_TEST
 
 START_TEST(test_trg_87_no_query_parameter_is_dropped)
 {
-    char request[8000] = "{\"method\":\"GET\",\"target\":\"/?";
+    char request[16000] = "{\"method\":\"GET\",\"target\":\"/?a=1&=x&";
     size_t len = strlen(request);
-    li_error err = LI_ERROR_INIT;
     int i;
 
     add_trigger(&w, "apigw-rest", "keeper", "r", "{\"apiId\":\"abc\",\"path\":\"/\"}");
     kept.response = "{}";
-    for (i = 0; i < 999; i++)
-        len += (size_t)sprintf(request + len, "a&&");
-    strcpy(request + len, "last=1\"}");
+    add_trigger(&w, "apigw-http", "keeper", "h", "{\"apiId\":\"def\"}");
+    for (i = 0; i < 1500; i++)
+        len += (size_t)sprintf(request + len, "p%d&&", i);
+    strcpy(request + len, "%61=2&a=3&last=1\"}");
     ask(&w, "apigw-rest", request, &got);
     check_at(kept.event, "queryStringParameters/last", "1");
-    strcpy(request + len, "last=1&more\"}");
-    ck_assert_int_eq(li_trigger_occur(w.engine, "apigw-rest", LI_Z, request, LI_Z, NULL, &err), LI_E_INVALID);
-    check_contains(err.text, "at most 1000 query parameters");
+    check_contains(kept.event, "\"queryStringParameters\":{\"a\":\"3\",\"\":\"x\",\"p0\":\"\",\"p1\":");
+    check_contains(kept.event, "{\"a\":[\"1\",\"2\",\"3\"],");
+    check_contains(kept.event, "\"p1499\":[\"\"],\"last\":[\"1\"]}");
+    ask(&w, "apigw-http", request, &got);
+    check_at(kept.event, "queryStringParameters/a", "1,2,3");
 }
 END_TEST
 
