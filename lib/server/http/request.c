@@ -80,7 +80,8 @@ static request *take_block(http_server *h, size_t least)
 }
 
 /* The daemon is about to make a record of each query parameter, and closes the connection without a response if its memory for them runs
- * out. Nothing reads those records, so the query is cut off in the daemon's buffer, which it parses in place. */
+ * out. It has no option against that, and nothing reads those records, so the query is cut off. Although uri is const, it points into the
+ * connection's read buffer, which versions 0.9.75 and 1.0 then parse in place up to the NUL. gateway/web_requests.py fails if that changes. */
 static void hide_query(const char *uri)
 {
     char *mark = strchr(uri, '?');
