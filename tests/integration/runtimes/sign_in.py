@@ -1,7 +1,9 @@
 """Cognito's unsigned calls stay local if the project has a user pool. Any other call of AWS gets a warning, and finds no network here."""
 import os
 import re
+import socketserver
 import subprocess
+import threading
 from pathlib import Path
 
 from develop.launcher import Folder, function, invoke, run_all, template
@@ -61,7 +63,12 @@ def handler(event, context):
               asyncio.run(post())]
     return ["UserSub" in json.loads(body) for body in bodies]
 """
+# This opens a tunnel as https-proxy-agent and undici do.
+TUNNEL = """const http = require('http'), tls = require('tls'), servername = 'files.s3.amazonaws.com'
+exports.handler = () => new Promise(resolve => http.request(process.env.HTTPS_PROXY, {method: 'CONNECT', path: `${servername}:443`})
+  .on('connect', (response, socket) => tls.connect({socket, servername}).on('error', () => resolve({}))).end())"""
 POOL = {"Type": "AWS::Cognito::UserPool"}
+CLIENT = {"Type": "AWS::Cognito::UserPoolClient", "Properties": {"UserPoolId": {"Ref": "Pool"}}}
 
 
 def functions(**variables):
@@ -80,15 +87,44 @@ def list_warned(dev, name):
 
 def unsigned_calls_stay_local_and_the_others_get_one_warning():
     variables = {"CLIENT": {"Ref": "Client"}}
-    client = {"Type": "AWS::Cognito::UserPoolClient", "Properties": {"UserPoolId": {"Ref": "Pool"}}}
     plain = function(PLAIN, Environment={"Variables": variables | {"PYTHONPATH": str(CLIENTS)}})
-    folder = Folder({"template.json": template(Pool=POOL, Client=client, Plain=plain, **functions(**variables))})
+    folder = Folder({"template.json": template(Pool=POOL, Client=CLIENT, Plain=plain, **functions(**variables))})
     with folder.start() as dev:
         assert (results := invoke(dev, "Plain")) == [True] * 5, results
         for name, expected in [("Node", ["fetch", "https", "identity", "sdk"]), ("Python", ["identity", "sdk"])] * 2:
             assert list_local(dev, name) == expected, name
         for name in "Node", "Python":
             assert list_warned(dev, name) == ["cognito-idp.eu-west-1.amazonaws.com", "files.s3.amazonaws.com"]
+
+
+class Proxy(socketserver.StreamRequestHandler):
+    """Accepts each request, and then closes the connection."""
+
+    def handle(self):
+        self.server.methods.add(self.rfile.readline().split()[0])
+        while self.rfile.readline().strip():
+            pass
+        self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+        self.request.recv(4096)
+
+
+def a_proxy_gets_no_password_and_hides_no_call():
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Proxy) as proxy:
+        proxy.methods = set()
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        url = f"http://127.0.0.1:{proxy.server_address[1]}"
+        variables = {"CLIENT": {"Ref": "Client"}, "HTTP_PROXY": url, "HTTPS_PROXY": url, "NO_PROXY": "127.0.0.1,localhost"}
+        resources = functions(**variables) | {
+            "Plain": function(PLAIN, Environment={"Variables": variables | {"PYTHONPATH": str(CLIENTS)}}),
+            "Node": function(TUNNEL, "nodejs16.x", Environment={"Variables": variables})}
+        folder = Folder({"template.json": template(Pool=POOL, Client=CLIENT, **resources)})
+        with folder.start() as dev:
+            results = {name: invoke(dev, name) for name in resources}
+            assert proxy.methods == {b"CONNECT"}, proxy.methods
+            assert results["Plain"] == [True] * 5, results
+            assert list_warned(dev, "Python") == ["cognito-idp.eu-west-1.amazonaws.com", "files.s3.amazonaws.com"]
+            assert list_warned(dev, "Node") == ["files.s3.amazonaws.com"]
+        proxy.shutdown()
 
 
 def a_pool_that_a_save_adds_takes_effect():
@@ -106,4 +142,5 @@ if __name__ == "__main__":
     assert not subprocess.check_output(["ip", "route"]), "run this through sign_in.sh"
     if not OLD_BOTO.is_dir() or not CLIENTS.is_dir():
         skip("an SDK is missing: make all-deps")
-    run_all(unsigned_calls_stay_local_and_the_others_get_one_warning, a_pool_that_a_save_adds_takes_effect)
+    run_all(unsigned_calls_stay_local_and_the_others_get_one_warning, a_proxy_gets_no_password_and_hides_no_call,
+            a_pool_that_a_save_adds_takes_effect)

@@ -101,23 +101,47 @@ def redirect_url_argument(owner: Any, name: str) -> None:
             arguments = (arguments[0], url, *arguments[2:])
         elif url := find_unsigned_url(keywords.get("url"), keywords.get("headers")):
             keywords["url"] = url
+        if url:
+            keywords.pop("proxy", None)    # aiobotocore has chosen it for AWS's host
         return original(self, *arguments, **keywords)
 
     request.__dict__["__wrapped__"] = original    # for inspect.signature
     setattr(owner, name, request)
 
 
-def redirect_send(session: Any) -> None:
-    """botocore and Requests pass a prepared request to `send`, after any signature has been added."""
-    original = session.send
+def redirect_prepared(request: Any) -> bool:
+    """botocore and Requests pass a prepared request to `send`, after any signature has been added. Returns whether it is now local. Both
+    have chosen the proxies for AWS's host by then, so the caller must drop them, or the password would go there without TLS."""
+    url = find_unsigned_url(getattr(request, "url", None), getattr(request, "headers", None))
+    if url:
+        request.url = url
+        request.headers.pop("Host", None)
+    return bool(url)
 
-    def send(self: Any, request: Any, *arguments: Any, **keywords: Any) -> Any:
-        if url := find_unsigned_url(getattr(request, "url", None), getattr(request, "headers", None)):
-            request.url = url
-            request.headers.pop("Host", None)
-        return original(self, request, *arguments, **keywords)
 
-    session.send = send
+def redirect_botocore(module: Any) -> None:
+    original = module.URLLib3Session.send
+
+    def send(self: Any, request: Any) -> Any:
+        if redirect_prepared(request):
+            import copy
+
+            self = copy.copy(self)
+            self._proxy_config = module.ProxyConfiguration()
+        return original(self, request)
+
+    module.URLLib3Session.send = send
+
+
+def redirect_requests(module: Any) -> None:
+    original = module.Session.send
+
+    def send(self: Any, request: Any, **keywords: Any) -> Any:
+        if redirect_prepared(request):
+            keywords.pop("proxies", None)
+        return original(self, request, **keywords)
+
+    module.Session.send = send
 
 
 def redirect_urllib(module: Any) -> None:
@@ -134,29 +158,48 @@ def redirect_urllib(module: Any) -> None:
     module.OpenerDirector.open = open_url
 
 
+def warn_of_host(host: object) -> None:
+    name = host.decode(errors="replace") if isinstance(host, bytes) else str(host)    # anyio passes bytes
+    if name.isprintable() and name.lower().rstrip(".").endswith(WARNED_HOSTS):
+        notify("warning", f'{os.environ.get("AWS_LAMBDA_FUNCTION_NAME")} connects to real AWS, at "{name}". '
+                          "To keep the call local, give its client the value of AWS_ENDPOINT_URL as the endpoint")
+
+
 def warn_of_lookups(module: Any) -> None:
     """Nearly every client looks its host up with this function, whatever its protocol."""
     original = module.getaddrinfo
 
     def getaddrinfo(host: Any, *arguments: Any, **keywords: Any) -> Any:
-        name = host.decode(errors="replace") if isinstance(host, bytes) else str(host)    # anyio passes bytes
-        if name.isprintable() and name.lower().rstrip(".").endswith(WARNED_HOSTS):
-            notify("warning", f'{os.environ.get("AWS_LAMBDA_FUNCTION_NAME")} connects to real AWS, at "{name}". '
-                              "To keep the call local, give its client the value of AWS_ENDPOINT_URL as the endpoint")
+        warn_of_host(host)
         return original(host, *arguments, **keywords)
 
     module.getaddrinfo = getaddrinfo
 
 
+def warn_of_handshakes(module: Any) -> None:
+    """A client with a proxy or its own resolver does not call getaddrinfo, but it names the host for TLS."""
+
+    def watch(original: Any) -> Any:
+        def wrap(self: Any, *arguments: Any, **keywords: Any) -> Any:
+            warn_of_host(keywords.get("server_hostname"))
+            return original(self, *arguments, **keywords)
+
+        return wrap
+
+    module.SSLContext.wrap_socket = watch(module.SSLContext.wrap_socket)
+    module.SSLContext.wrap_bio = watch(module.SSLContext.wrap_bio)
+
+
 PATCHES: dict[str, Any] = {
     "botocore.auth": redirect_signers,
-    "botocore.httpsession": lambda module: redirect_send(module.URLLib3Session),
+    "botocore.httpsession": redirect_botocore,
     "urllib.request": redirect_urllib,
     "urllib3.poolmanager": lambda module: redirect_url_argument(module.PoolManager, "urlopen"),
-    "requests.sessions": lambda module: redirect_send(module.Session),
+    "requests.sessions": redirect_requests,
     "httpx._models": lambda module: redirect_url_argument(module.Request, "__init__"),
     "aiohttp.client": lambda module: redirect_url_argument(module.ClientSession, "_request"),
     "socket": warn_of_lookups,
+    "ssl": warn_of_handshakes,
 }
 
 

@@ -140,20 +140,23 @@ function redirectFetch () {
 
 const WARNED_HOST = /\.(amazonaws\.com(\.cn)?|api\.aws|on\.aws|amazoncognito\.com)\.?$/i
 
-// Every client connects through a socket, whatever its protocol. The server prints each text once. net.connect passes its arguments as an array.
+// Every client connects through a socket, whatever its protocol. Behind a proxy, it names the host only for TLS. The server prints each
+// text once.
 function warnOfCallsToAws (notify) {
   if (!KEY) return
-  const { prototype } = require('node:net').Socket
-  const { connect } = prototype
-  prototype.connect = function (...args) {
-    const [first, second] = args.flat()
-    const host = first?.host ?? second
-    if (typeof host === 'string' && WARNED_HOST.test(host)) {
-      notify('warning', `${process.env.AWS_LAMBDA_FUNCTION_NAME} connects to real AWS, at ${JSON.stringify(host)}. ` +
-        'To keep the call local, give its client the value of AWS_ENDPOINT_URL as the endpoint')
+  function watch (prototype, name, findHost) {
+    const original = prototype[name]
+    prototype[name] = function (...args) {
+      const host = findHost(...args.flat()) // net.connect passes its arguments as an array
+      if (typeof host === 'string' && WARNED_HOST.test(host)) {
+        notify('warning', `${process.env.AWS_LAMBDA_FUNCTION_NAME} connects to real AWS, at ${JSON.stringify(host)}. ` +
+          'To keep the call local, give its client the value of AWS_ENDPOINT_URL as the endpoint')
+      }
+      return original.apply(this, args)
     }
-    return connect.apply(this, args)
   }
+  watch(require('node:net').Socket.prototype, 'connect', (options, host) => options?.host ?? host)
+  watch(require('node:tls').TLSSocket.prototype, 'setServername', host => host)
 }
 
 // ---- presigned URLs, which other programs use. Their signature includes the host, so the SDK must sign for the local one.
