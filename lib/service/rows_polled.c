@@ -6,6 +6,10 @@
     { .name = "batchSize", .label = "Batch size", .type = LII_FIELD_INTEGER, .standard = standard_text, .min = 1, .max = most }
 #define WINDOW \
     { .name = "window", .label = "Batching window (seconds)", .type = LII_FIELD_INTEGER, .standard = "0", .min = 0, .max = 300 }
+/* The default of a broker is not a whole number of seconds. It is not 0, so a form must send 0. */
+#define BROKER_WINDOW \
+    { .name = "window", .label = "Batching window (seconds)", .type = LII_FIELD_INTEGER, .min = 0, .max = 300, \
+      .help = "Leave it empty for the default of 500 ms" }
 #define POSITION(list) \
     { .name = "startingPosition", .label = "Starting position", .type = LII_FIELD_ENUM, .flags = LII_FIELD_REQUIRED, \
       .standard = "\"LATEST\"", .choices = list }
@@ -52,7 +56,7 @@ static const lii_field msk_fields[] = {
       .pattern = LII_ARN("kafka", "cluster/.+") },
     { .name = "topic", .label = "Topic", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 249, .pattern = "[a-zA-Z0-9_.\\-]+" },
     { .name = "consumerGroup", .label = "Consumer group", .min = 1, .max = 200, .pattern = ".+" },
-    BATCH("100", 10000), WINDOW, POSITION("LATEST|TRIM_HORIZON|AT_TIMESTAMP"), SECRET,
+    BATCH("100", 10000), BROKER_WINDOW, POSITION("LATEST|TRIM_HORIZON|AT_TIMESTAMP"), SECRET,
     { .name = "minPollers", .label = "Minimum pollers", .type = LII_FIELD_INTEGER, .min = 1, .max = 200 },
     { .name = "maxPollers", .label = "Maximum pollers", .type = LII_FIELD_INTEGER, .min = 1, .max = 2000 },
     ON_FAILURE, FILTERS, { .name = NULL }
@@ -65,14 +69,14 @@ static const lii_field kafka_fields[] = {
     { .name = "auth", .label = "Authentication", .type = LII_FIELD_ENUM, .flags = LII_FIELD_REQUIRED,
       .standard = "\"BASIC_AUTH\"",
       .choices = "BASIC_AUTH|SASL_SCRAM_256_AUTH|SASL_SCRAM_512_AUTH|CLIENT_CERTIFICATE_TLS_AUTH|VPC" },
-    SECRET, BATCH("100", 10000), POSITION("LATEST|TRIM_HORIZON|AT_TIMESTAMP"), FILTERS, { .name = NULL }
+    SECRET, BATCH("100", 10000), BROKER_WINDOW, POSITION("LATEST|TRIM_HORIZON|AT_TIMESTAMP"), FILTERS, { .name = NULL }
 };
 static const lii_field mq_fields[] = {
     { .name = "broker", .label = "Broker", .type = LII_FIELD_ARN, .flags = LII_FIELD_REQUIRED, .max = 1024,
       .pattern = LII_ARN("mq", "broker:.+") },
     { .name = "queue", .label = "Queue", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 1000, .pattern = ".+" },
     { .name = "virtualHost", .label = "Virtual host (RabbitMQ)", .standard = "\"/\"", .min = 1, .max = 200, .pattern = ".+" },
-    SECRET, BATCH("100", 10000), WINDOW, FILTERS, { .name = NULL }
+    SECRET, BATCH("100", 10000), BROKER_WINDOW, FILTERS, { .name = NULL }
 };
 static const lii_field documentdb_fields[] = {
     { .name = "cluster", .label = "Cluster", .type = LII_FIELD_ARN, .flags = LII_FIELD_REQUIRED, .max = 1024,

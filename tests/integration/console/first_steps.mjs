@@ -163,7 +163,9 @@ const stories = {
     await read_log("DynamoDB", "first note");
   },
   async "a Kafka topic"() {
-    await add("msk", { cluster: "local", topic: "prices", batchSize: "1", startingPosition: "TRIM_HORIZON" });
+    await add("msk", { cluster: "local", topic: "prices", batchSize: "1", window: "0", startingPosition: "TRIM_HORIZON" });
+    const { EventSourceMappings: all } = await (await fetch(`${server}/2015-03-31/event-source-mappings`)).json();
+    assert.equal(all.find((mapping) => mapping.Topics).MaximumBatchingWindowInSeconds, 0);
     await post("logs/prices/records", "price");
     await read_log("MSK", "aws:kafka");
   },
