@@ -19,6 +19,7 @@ const RESOURCE_TYPES = {
   "sns.targetArn": ["queue"],
   "s3.targetArn": ["queue", "topic"],
   targetArn: ["queue", "topic", "stream"],
+  topicArn: ["topic"],
   deadLetterArn: ["queue"],
   onFailureArn: ["queue", "topic"],
 };
@@ -29,7 +30,7 @@ const TICKED = { "s3.events": ["s3:ObjectCreated:*"] };
 // The server's errors name an option, or a member of CreateEventSourceMapping. The form shows labels.
 function with_labels(kind, message) {
   const find = (name) => kind.fields.find((f) => [f.name, MEMBERS[f.name]].some((n) => n?.toLowerCase() === name.toLowerCase()));
-  return message.replace(/^\w+(?=: | must )|(?<= at ')\w+(?=')/g, (name) => find(name)?.label ?? name);
+  return message.replace(/^\w+(?=: | must )|(?<= at ')\w+(?=')|(?<=^the option )\w+/g, (name) => find(name)?.label ?? name);
 }
 
 // Returns the input element for a field.
@@ -100,10 +101,10 @@ function read_fields(kind, fields, resources) {
   return Object.fromEntries(kind.fields.map((f) => [f.name, value_of(f)]));
 }
 
-// Returns the labels of the required fields that are empty.
+// Returns the labels of the required fields that are empty. The server checks those that depend on another field.
 function list_missing(kind, form) {
   const is_filled = (e) => (e.type === "checkbox" ? e.checked : e.value.trim() !== "");
-  const is_missing = (f) => f.required && ![...form.elements].some((e) => e.name === f.name && is_filled(e));
+  const is_missing = (f) => f.required && !f.showIf && ![...form.elements].some((e) => e.name === f.name && is_filled(e));
   return kind.fields.filter(is_missing).map((f) => f.label);
 }
 

@@ -195,6 +195,12 @@ const stories = {
     await simulate("API Gateway REST", { method: "GET", target: "/first-post" });
     await read_log("API Gateway REST", "/first-post");
   },
+  async "a field is required only while its condition holds"() {
+    await page.select("#kind", "alexa");
+    await press("#add");
+    await sees("form .error", "Skill id is required");
+    await add("alexa", { skillIdVerification: "disable" });
+  },
   async "a schedule"() {
     await add("schedule", { expression: "rate(1 day)" });
     await post("clock", { advance_ms: 864e5 });
