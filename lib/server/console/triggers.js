@@ -101,11 +101,12 @@ function read_fields(kind, fields, resources) {
   return Object.fromEntries(kind.fields.map((f) => [f.name, value_of(f)]));
 }
 
-// Returns the labels of the required fields that are empty. The server checks those that depend on another field.
+// Returns the labels of the required fields that are empty, in quotes, because a checkbox's label is a sentence. The server checks the fields
+// that depend on another.
 function list_missing(kind, form) {
   const is_filled = (e) => (e.type === "checkbox" ? e.checked : e.value.trim() !== "");
   const is_missing = (f) => f.required && !f.showIf && ![...form.elements].some((e) => e.name === f.name && is_filled(e));
-  return kind.fields.filter(is_missing).map((f) => f.label);
+  return kind.fields.filter(is_missing).map((f) => `“${f.label}”`);
 }
 
 function trigger_form(versions, resources) {

@@ -128,7 +128,7 @@ const stories = {
     assert.deepEqual(await page.$$eval("[name=events]:checked", (all) => all.map((e) => e.value)), ["s3:ObjectCreated:*"]);
     await press("[name=events]:checked");
     await press("#add");
-    await sees("form .error", "Bucket, Event types, I know that");
+    await sees("form .error", "“Bucket”, “Event types”, “I know that");
     await page.select("#kind", "sns");
     await fill("#o-topic", "arn:wrong");
     await press("#add");
