@@ -112,6 +112,7 @@ static li_status list_open(void *self, const li_queue_host *host, li_error *err)
 {
     list *q = self;
 
+    (void)err;
     q->host = host;
     return LI_OK;
 }
@@ -137,6 +138,7 @@ static li_status list_lane(void *self, const char *name, size_t len, uint32_t *l
     list *q = self;
     li_status status;
 
+    (void)err;
     pthread_mutex_lock(&q->lock);
     status = find_or_add_lane_locked(q, name, len, lane);
     pthread_mutex_unlock(&q->lock);
@@ -165,6 +167,7 @@ static li_status list_put(void *self, const li_queue_event *events, size_t n, li
     li_queue_stats stats;
     item *before;
 
+    (void)err;
     pthread_mutex_lock(&q->lock);
     before = q->items;
     for (size_t i = 0; i < n && status == LI_OK; i++)
@@ -186,6 +189,7 @@ static li_status list_take(void *self, uint32_t lane, uint64_t now_ms, uint64_t 
     list *q = self;
     size_t i;
 
+    (void)until_ms;
     pthread_mutex_lock(&q->lock);
     for (i = 0; i < max; i++) {
         item *e = earliest_locked(q, lane);
@@ -193,7 +197,9 @@ static li_status list_take(void *self, uint32_t lane, uint64_t now_ms, uint64_t 
         if (!e || e->header.due_ms > now_ms)
             break;
         e->token = ++q->last_token;
-        leases[i] = (li_lease){ &e->header, e->bytes, e->bytes + e->header.payload_len, e->token };
+        leases[i] = (li_lease){
+            .header = &e->header, .payload = e->bytes, .tail = e->bytes + e->header.payload_len, .token = e->token
+        };
     }
     pthread_mutex_unlock(&q->lock);
     *n = i;
@@ -281,6 +287,7 @@ static li_status list_new(void *user, li_queue *queue)
 {
     list *q = calloc(1, sizeof *q);
 
+    (void)user;
     if (!q)
         return LI_E_NOMEM;
     pthread_mutex_init(&q->lock, NULL);

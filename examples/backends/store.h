@@ -97,6 +97,8 @@ static li_status rows_write(void *self, const li_store_change *changes, size_t n
 {
     row *pending = NULL;
 
+    (void)self;
+    (void)err;
     for (size_t i = n; i > 0; i--) {
         row *r = row_new(changes[i - 1]);
 
@@ -126,6 +128,7 @@ static li_status rows_get(void *self, li_slice table, li_slice key, void (*value
     row *r;
     int is_found;
 
+    (void)self;
     pthread_mutex_lock(&rows_lock);
     r = *seek_locked(table, key);
     is_found = r && compare_row(r, table, key) == 0;
@@ -143,6 +146,7 @@ static li_status rows_each(void *self, li_slice table, int32_t (*each)(void *, l
 {
     li_slice first_key = { "", 0 };
 
+    (void)self;
     pthread_mutex_lock(&rows_lock);
     for (row *r = *seek_locked(table, first_key); r && compare(r->change.table, table) == 0; r = r->next)
         if (each(user, r->change.key, r->change.value) != 0)
@@ -153,11 +157,15 @@ static li_status rows_each(void *self, li_slice table, int32_t (*each)(void *, l
 
 static li_status rows_open(void *self, const li_store_host *host, li_error *err)
 {
+    (void)self;
+    (void)host;
+    (void)err;
     return LI_OK;
 }
 
 static void rows_close(void *self)
 {
+    (void)self;
 }
 
 static const li_store_ops rows_ops = {
