@@ -2,6 +2,7 @@
 the sources and from `lambdainvoke trigger kinds`. Run `make man` after you change one of these."""
 import json
 import glob
+import datetime
 import os
 import re
 import subprocess
@@ -12,7 +13,6 @@ import comments  # noqa: E402
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 OUT = sys.argv[1] if len(sys.argv) > 1 else os.path.join(ROOT, "man")
-DATE = "December 26, 2026"
 TOKEN = re.compile(r"(?P<comment>/\*.*?\*/)|(?P<function>LI_API[^;]*;)|(?P<type>typedef[^;{]*\([^;]*;|typedef struct \w+ \{.*?\} \w+;)"
                    r"|(?P<enum>^enum \{.*?\};)|(?P<table>^#define \w+_MAP\(X\)[^\n]*(?<=\\)(?:\n[^\n]*(?<=\\))*\n[^\n]*)"
                    r"|(?P<handle>^typedef struct \w+ \w+;)|(?P<inline>^static inline [^{]*\))", re.S | re.M)
@@ -25,6 +25,8 @@ def read(*path):
         return f.read()
 
 
+RELEASED = datetime.date.fromisoformat(re.search(r"^## \S+ - (\d{4}-\d\d-\d\d)", read("CHANGELOG.md"), re.M)[1])
+DATE = f"{RELEASED:%B} {RELEASED.day}, {RELEASED.year}"
 RULES = dict(line.split("\t")[::2] for line in read("man", "semantics.tsv").splitlines() if not line.startswith("#"))
 ERROR_TEXTS = dict(re.findall(r'X\((LI_E_\w+), -?\d+, "([^"]+)"\)', read("include", "lambdainvoke", "status.h")))
 RULES_IN_PLACE_MAX = 6
@@ -473,7 +475,7 @@ def map_page(headers):
                  "invocation, retries, destinations, dead-letter queues, triggers, schedules and event source mappings. It runs on the "
                  "system clock, or on a virtual clock that a test advances.")
     page += [".Pp", *fill("Create an engine and register functions. Then either start its worker threads or run it from your own event loop. "
-                          "Every struct that a caller fills in begins with its size, and has an INIT macro that sets the defaults. "
+                          "Every struct that a caller fills in begins with its size. Its INIT macro sets the defaults, and a struct without one needs only zeros and its size. "
                           "The short calls, such as those of wiring.h, take C strings. Most other functions take a pointer and a length. Pass LI_Z as the length of a NUL-terminated string."),
              ".Pp", *fill("The task guides, beginning with embedding-c.md, are installed in share/doc/lambdainvoke/guide.")]
     page += [".Ss Threads", *fill("Functions may be called from any thread unless their description says otherwise. "

@@ -2,7 +2,7 @@
  *
  * An engine passes through the phases LII_PHASE_* of base/state.h. Timers keep running until the last phase, because
  * they deliver the results of pending handlers, acknowledge batches and send records to destinations. Only the places
- * that start work look at the phase: event/lane.c, source/poller.c, and the entry points for calls and events. */
+ * that start work look at the phase: event/lane.c, mapping/poller.c, and the entry points for calls and events. */
 #include "engine/stop.h"
 
 #include <stdio.h>
