@@ -181,7 +181,7 @@ NAMED_sanitized := $(SANITIZED_JOBS)
 NAMED_tsan := $(TSAN_JOBS)
 NAMED_nightly = $(foreach job,$(call once,nightly,sed '/^\#/d' tests/nightly.txt),\
 	$(or $(filter $(job),$(GROUP_all) $(SANITIZED_JOBS) $(TSAN_JOBS)),$(error tests/nightly.txt names $(job), but there is no such job)))
-named = $(or $(NAMED_$(1)),$(or $(filter $(1) %/$(1),$(2)),$(error T=$(1): $@ has no such test; it has $(sort $(notdir $(2))))))
+named = $(or $(NAMED_$(1)),$(or $(filter $(1) %/$(1),$(2)),$(error T=$(1): $@ has no such test; `make check T=list` prints all, and `make check-all` runs any)))
 all_named = $(sort $(foreach name,$(1),$(call named,$(name),$(2))))
 asked_for = $(if $(T),$(call all_named,$(T),$(1)),$(1))
 chosen = $(call longest_first,$(filter-out $(call all_named,$(EXCEPT),$(1) $(call asked_for,$(1))),$(call asked_for,$(1))))
@@ -200,33 +200,38 @@ run_jobs = results=$$(mktemp -d) || exit; trap 'rm -rf "$$results"' EXIT; status
 	$(call make_jobs,$(1)) -o all -o FORCE -o guide-prefix -o node -o sanitized-programs -o tsan-program || status=1; \
 	sh tests/run.sh "$$results" $(words $(1)) && exit $$status
 
+# T=list prints the jobs instead.
+LISTED_GROUPS := quick project programs servers integration packages guides nightly
+list_jobs = $(foreach group,$(LISTED_GROUPS),printf '\nT=%s\n' $(group); echo $(sort $(NAMED_$(group))) | fold -s -w 116 | sed 's/^/    /';)
+run_or_list = $(if $(filter list,$(T)),$(list_jobs),$(call run_jobs,$(call chosen,$(1))))
+
 .PHONY: check check-integration check-servers check-brokers check-packages check-released check-guides check-outside check-all
 check: ## the tests that need no server; T="NAME ..." runs those, or any suites, and T=all every suite
-	+@$(call run_jobs,$(call chosen,$(if $(T),$(GROUP_quick) $(NAMED_slow),$(filter-out $(PROJECT_JOBS),$(GROUP_quick)))))
+	+@$(call run_or_list,$(if $(T),$(GROUP_quick) $(NAMED_slow),$(filter-out $(PROJECT_JOBS),$(GROUP_quick))))
 
 check-integration: ## the server with real clients and runtimes; T=NAME
-	+@$(call run_jobs,$(call chosen,$(GROUP_integration) $(if $(T),$(SMOKE_JOB))))
+	+@$(call run_or_list,$(GROUP_integration) $(if $(T),$(SMOKE_JOB)))
 
 check-servers: ## the tests that start real servers or wait for the disk; T=NAME
-	+@$(call run_jobs,$(call chosen,$(GROUP_servers)))
+	+@$(call run_or_list,$(GROUP_servers))
 
 check-brokers: JOBS = 2
 check-brokers: ## each source on its real server, while processes join, stop and are killed; KIND=kafka SEED=1 ROUNDS=1
 	+@$(call run_jobs,$(if $(KIND),$(call all_named,$(KIND),$(BROKER_JOBS)),$(BROKER_JOBS)))
 
 check-packages: ## the packages for Python, Node, Debian and CMake, and the single file; T=NAME
-	+@$(call run_jobs,$(call chosen,$(GROUP_packages)))
+	+@$(call run_or_list,$(GROUP_packages))
 
 check-released: ## the last release's tests of the Python, Node and Go packages, with today's packages; T=NAME
-	+@$(call run_jobs,$(call chosen,$(RELEASED_JOBS)))
+	+@$(call run_or_list,$(RELEASED_JOBS))
 
 check-guides: ## the commands of the README and of the guides in man/guide; T=NAME
-	+@$(call run_jobs,$(call chosen,$(GUIDE_JOBS)))
+	+@$(call run_or_list,$(GUIDE_JOBS))
 
 # The suite has this test case only if SAMPLE_EVENTS is set. `make check` runs its other cases.
 check-outside: export CK_RUN_CASE := outside
 check-outside: ## the checks on events and templates of other projects; SAMPLE_EVENTS=FOLDER TEMPLATES=FOLDER
-	+@$(call run_jobs,$(call chosen,$(GROUP_outside) $(if $(SAMPLE_EVENTS),suite/trigger_kinds)))
+	+@$(call run_or_list,$(GROUP_outside) $(if $(SAMPLE_EVENTS),suite/trigger_kinds))
 
 check-all: ## check, check-integration, check-servers, check-packages and check-guides, with one total
-	+@$(call run_jobs,$(call chosen,$(GROUP_all) $(filter $(T),$(SANITIZED_JOBS) $(TSAN_JOBS))))
+	+@$(call run_or_list,$(GROUP_all) $(filter $(T),$(SANITIZED_JOBS) $(TSAN_JOBS)))
