@@ -28,7 +28,8 @@ NAME = re.compile(r"\b(?:lambdainvoke[a-z_-]*\([1-8]\)|li_\w+|[a-z-]+\.md\b)")
 TAG = re.compile(r"(<!--.*?-->|<[^>]*>)", re.S)
 OPTION = re.compile(r'<dt>(?P<text><code class="Fl">(?P<name>--[\w-]+).*?)</dt>', re.S)
 UNSEARCHED = "---\nsearch: {exclude: true}\n---\n"
-OTHER_PAGES = ["man/README.md", "examples/README.md", "bench/README.md", "CHANGELOG.md", "lib/README.md", "tests/README.md", "RELEASING.md"]
+OTHER_PAGES = ["man/README.md", "examples/README.md", "bench/README.md", "CHANGELOG.md", "lib/README.md", "tests/README.md",
+               "tests/brokers/README.md", "tests/drill/README.md", "RELEASING.md"]
 STYLE = "man/site/manual.css"
 SETTINGS = {
     "site_name": "liblambdainvoke",

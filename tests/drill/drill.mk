@@ -1,4 +1,4 @@
-# drill.mk - builds and runs the drill, which tests/README.md describes.
+# drill.mk - builds and runs the drill, which README.md describes.
 
 DRILL_LACKS := $(filter-out $(PARTS_MADE),sqlite postgres aws kafka amqp activemq mongo)
 # The brokers' clients are Debian's packages.

@@ -1,6 +1,6 @@
 """isolated.py PROGRAM - runs two services of examples/isolated on PostgreSQL, with bad jobs and deployments.
 
-PROGRAM has the handler of isolated_job.c. Jobs arrive for DURATION seconds (default: 600). tests/README.md has the rules."""
+PROGRAM has the handler of isolated_job.c. Jobs arrive for DURATION seconds (default: 600). README.md has the rules."""
 from __future__ import annotations
 
 import itertools
