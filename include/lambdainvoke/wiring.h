@@ -118,7 +118,7 @@ LI_API li_status li_function_on_http(li_engine *engine, const char *function, co
  *
  * Functions, queues, streams and topics stay, with their jobs and messages. So do pauses, and whatever other calls or
  * an operator have created or set, and the schedules and settings that any run has made at run time. An engine's first
- * prune counts all calls before it as declarations. The guide changing-a-program.md has the rules.
+ * prune counts all calls before it as declarations. The guide job-queue-reference.md has the rules.
  * Errors: those of the store; LI_E_NOMEM. Some removals may have been made then, and the next call makes the rest.
  * Since 0.8. */
 LI_API li_status li_engine_prune(li_engine *engine, li_error *err);
