@@ -1,0 +1,35 @@
+/* failed.h - failed events, waiting records and the quarantine, for an operator's commands. */
+#ifndef LII_ENGINE_EXTEND_FAILED_H
+#define LII_ENGINE_EXTEND_FAILED_H
+
+#include <lambdainvoke/lambdainvoke.h>
+
+#include "base/quarantine.h"
+
+/* The next two take up to LII_FAILED_BATCH failed events (base/format/failed.h). */
+typedef struct lii_redrive {
+    li_id id;
+    li_id new_id;   /* out */
+    li_error error; /* out; its status is LI_OK if the event was queued */
+} lii_redrive;
+/* li_event_redrive for each, in order. With keeps, they also stay among the failed events. After an error, they may be both queued and listed. */
+li_status lii_failed_redrive_batch(li_engine *engine, lii_redrive *events, size_t n, int keeps, li_error *err);
+li_status lii_failed_remove(li_engine *engine, const li_id *ids, size_t n, li_error *err); /* in one write; an unknown ID is no error */
+struct lii_outbox_query;
+li_status lii_engine_read_outbox(li_engine *engine, const struct lii_outbox_query *query, li_error *err);
+/* The records that wait in the queue for one destination (event/undelivered.c). */
+typedef struct lii_waiting_records {
+    li_slice target;
+    li_slice error;              /* the last one of the record that is due next */
+    uint64_t n;
+    uint64_t due_ms;             /* the date of the next attempt */
+} lii_waiting_records;
+typedef void (*lii_waiting_records_visitor)(void *user, const lii_waiting_records *records); /* it must not call the engine */
+li_status lii_undelivered_count(li_engine *engine, lii_waiting_records_visitor each, void *user, li_error *err);
+li_status lii_undelivered_run_now(li_engine *engine, uint64_t *n, li_error *err); /* adds to *n */
+li_status lii_quarantine_count(li_engine *engine, uint64_t *n);
+/* Visits up to LII_FAILED_BATCH rows of the quarantine, and restores the intact ones for which choose returns 1 (event/quarantine.c). */
+typedef int (*lii_quarantine_chooser)(void *user, const lii_quarantined *row, lii_quarantined_kind kind);
+li_status lii_quarantine_page(li_engine *engine, uint64_t after, lii_quarantine_chooser choose, void *user, li_error *err);
+
+#endif

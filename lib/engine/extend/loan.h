@@ -1,0 +1,73 @@
+/* loan.h - what a mapping or a parent process lends to an invocation, and the retry that its handler chooses. */
+#ifndef LII_ENGINE_EXTEND_LOAN_H
+#define LII_ENGINE_EXTEND_LOAN_H
+
+#include <stdatomic.h>
+
+#include <lambdainvoke/lambdainvoke.h>
+
+#include "base/buf.h"
+#include "engine/extend/timer.h"
+
+#define LII_RETRY_BY_POLICY UINT64_MAX /* of a retry_after_ms */
+#define LII_RETRY_NEVER (UINT64_MAX - 1)
+#define LII_RETRY_SNOOZE (UINT64_MAX - 2)
+
+/* The invocation of a parent process that a child's engine runs (li_worker_main). It applies to the synchronous call with this ID. */
+typedef struct lii_parent_call {
+    li_id id;
+    uint64_t deadline_ns;           /* on the engine's clock. The parent enforces it, so the function's own timeout does not apply */
+    uint32_t attempt;
+    uint32_t memory_mb;
+    int can_retry;                  /* as lii_invocation_can_retry says in the parent */
+    atomic_ullong retry_after_ms;   /* out; or LII_RETRY_* */
+    atomic_ullong snooze_ms;        /* out, with LII_RETRY_SNOOZE */
+} lii_parent_call;
+void lii_engine_set_parent_call(li_engine *engine, lii_parent_call *call); /* borrowed; NULL: none */
+int lii_invocation_can_retry(li_invocation *invocation);                   /* it accepts a snooze, retry_after and no_retry */
+/* li_invocation_exit, whose error message ends with the last output of the process. */
+li_status lii_invocation_exit_with(li_invocation *invocation, int32_t status, li_slice output);
+#define LII_LAST_OUTPUT "; last output: "
+
+/* A mapping lends its records to an invocation until done is called. A handler can outlast that, so it reaches the loan only under a lock. */
+typedef struct lii_loan {
+    /* Builds the event on demand. lender outlives all invocations. NULL: the payload is the event. */
+    li_status (*write_event)(void *lender, li_invocation *invocation, lii_buf *event);
+    void *lender;
+    uint32_t attempt;
+    int32_t is_of_consumer;  /* it may start during a shutdown, and its handler may set retry_after_ms */
+    uint64_t retry_after_ms; /* or LII_RETRY_* */
+    uint64_t snooze_ms;      /* with LII_RETRY_SNOOZE */
+    int32_t awaits_handler;  /* after a timeout, the lender waits for the end of the handler */
+    struct {                 /* the engine's, under its lock */
+        li_invocation *invocation;
+        struct lii_timer *timer;
+    } overrun;
+} lii_loan;
+
+/* As li_invoke_begin, with a payload that is not copied. It is not empty, and its buffer is given to the invocation: event has another one,
+ * of any size and content, before done is called. When done gets an error, or is not called, event is as it was. event is NULL if the loan
+ * has write_event. */
+li_status lii_invoke_give(li_engine *engine, const char *name, lii_buf *event, const li_invoke_options *options, lii_loan *loan,
+                          li_invoke_done done, void *user);
+struct li_relay *lii_invocation_relay(const li_invocation *invocation); /* of li_engine_relay, or NULL */
+lii_loan *lii_loan_lock(li_invocation *invocation); /* NULL: it has none, or no longer; it is locked in any case. Hold it only briefly */
+void lii_loan_unlock(li_invocation *invocation);
+
+/* The state of lambdainvoke/batch.h, which begins with this. The invocation frees it when the handler has finished. */
+typedef struct lii_attachment {
+    void (*free)(struct lii_attachment *attachment);
+} lii_attachment;
+lii_attachment *lii_attachment_get(const li_invocation *invocation); /* NULL: this run has none yet */
+void lii_attachment_set(li_invocation *invocation, lii_attachment *attachment);
+/* Moves the error document of li_invocation_fail to out, and returns 1; 0 without one. -1: the result stands, or out is NULL. */
+int lii_invocation_take_failure(li_invocation *invocation, lii_buf *out);
+
+/* For a loan with awaits_handler, from the call of done on. The loan must stay until is_overrun has returned 0, or it is forgotten.
+ * A pending handler may never respond, so it counts as ended 15 minutes after its timeout, which is Lambda's longest timeout. */
+int lii_loan_is_overrun(li_engine *engine, lii_loan *loan); /* its handler has timed out, and has not ended */
+/* Sets the timer for the handler's end, but for latest_ns at the latest. It may run earlier. Errors: LI_E_NOMEM. */
+li_status lii_loan_await_handler(li_engine *engine, lii_loan *loan, struct lii_timer *timer, uint64_t latest_ns);
+void lii_loan_forget_handler(li_engine *engine, lii_loan *loan);
+
+#endif

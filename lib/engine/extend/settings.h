@@ -1,0 +1,86 @@
+/* settings.h - the store, the changes of other engines, and the settings that a prune resets. */
+#ifndef LII_ENGINE_EXTEND_SETTINGS_H
+#define LII_ENGINE_EXTEND_SETTINGS_H
+
+#include <lambdainvoke/lambdainvoke.h>
+
+#include "base/buf.h"
+
+/* The store of settings (store.h): write a change before it is seen. May block: with no lock that a handler or a step may
+ * need. is_given: 0 when it is the engine's own in memory, which ends with the engine: what is in memory anyway need not go
+ * there. */
+int lii_store_is_given(const li_engine *engine);
+/* Makes sure that the events submitted so far are stored no later than the next write to the store. May block. Returns 0 if it cannot,
+ * because one of them waits for a transaction of another database session. */
+int lii_engine_order_writes(li_engine *engine);
+li_status lii_queue_check(li_engine *engine, li_error *err);    /* the queue's own part of li_engine_check */
+int lii_queue_cannot_write(li_engine *engine);                  /* that has found an I/O error; a deleted file still works */
+void lii_engine_flush_queue(li_engine *engine); /* waits until the queue has committed what it was given */
+int lii_engine_is_durable(const li_engine *engine);   /* its queue is */
+li_status lii_store_get(li_engine *engine, li_slice table, li_slice key,
+                        void (*value)(void *user, const char *data, size_t len), void *user);
+li_status lii_store_write(li_engine *engine, const li_store_change *changes, size_t n, li_error *err);
+li_status lii_store_each(li_engine *engine, li_slice table, int32_t (*each)(void *user, li_slice key, li_slice value),
+                         void *user);
+/* Whether this thread is applying the changes of other engines (settings/follow.c). Those are in the store already, so lii_store_write does
+ * nothing meanwhile, and whatever else all engines share must be left alone. */
+int lii_settings_is_applying(const li_engine *engine);
+/* For the start of a public function, because an engine that is never stepped has no other occasion: applies the changes of other engines that are
+ * known to exist, or with is_forced, asks the store for them. The caller holds no lock. Returns 1 if it has refreshed. engine may be NULL. */
+int lii_settings_catch_up(li_engine *engine, int is_forced);
+/* Forces that in an engine that only sends, at most every 100 ms. Such an engine does not hear that a trigger has changed. */
+void lii_settings_refresh_if_stale(li_engine *engine);
+/* li_settings_lock for the library's own changes. It refreshes only an engine that follows by itself. li_settings_unlock ends it. */
+li_status lii_settings_hold(li_engine *engine, li_error *err);
+int lii_settings_may_lag(const li_engine *engine); /* its store is shared, and lii_settings_hold leaves the refresh to the application */
+/* li_settings_watch turns that step off, because the application may hold a lock that its callback takes. This function, for our own tables, does not. */
+li_status lii_settings_watch(li_engine *engine, const char *table, li_settings_changed changed, void *user, li_error *err);
+/* li_function_describe without that step, for callers that hold a lock. */
+li_status lii_function_describe(li_engine *engine, const char *name, size_t name_len, const char *qualifier, size_t qualifier_len,
+                                li_function_info *info, li_error *err);
+/* The state of an event as this engine alone knows it (LI_EVENT_*), or 0. */
+int32_t lii_event_state(li_engine *engine, const li_id *id);
+/* Whether the engine has been started, and the application refreshes its settings while it runs. */
+int lii_settings_are_live(const li_engine *engine);
+
+/* What a registry keeps in the store lives from the engine's first step or start on, though nobody asks for it: functions, queues
+ * and kinds of parts are there by then. The registry takes part by a row in lib/open.c. */
+typedef struct lii_stored {
+    const char *table;                     /* of the store; NULL: the end of the list */
+    li_status (*live)(li_engine *engine);  /* called without a lock when the table has rows; may be NULL. An error: again a second later */
+    li_settings_changed follow;            /* applies a row that another engine has changed; its user is the engine */
+    li_store_apply follow_together;        /* in place of follow: gets all rows of a refresh, also those of other tables */
+    li_status (*store_lost)(li_engine *engine, li_error *err); /* writes the lost rows that it has kept (settings/lost.c); may be NULL */
+} lii_stored;
+/* While changes are applied: whether this is a lost row that the engine may keep, and whether it keeps that function. */
+int lii_settings_is_lost(const li_engine *engine, const li_store_change *change);
+int lii_function_is_lost(li_engine *engine, li_slice name);
+li_status lii_engine_new(li_engine **engine, const li_engine_options *options, const lii_stored *stored, li_error *err);
+void lii_backends_free(const li_engine_options *options); /* those that an engine would have taken */
+li_status lii_engine_set_job_defaults(li_engine *engine, li_error *err);
+int lii_engine_gives_job_timeout(const li_engine *engine); /* it has those defaults, and its limits still allow LI_JOBS_TIMEOUT_MS */
+
+struct lii_loss;
+
+/* Takes the handler from a function in this process only, as if it had been read from the store and not registered. */
+void lii_function_unbind(li_engine *engine, const char *name);
+
+/* The settings of a function that li_engine_prune can reset: the LI_OPTION_* of wiring.h, and these. */
+enum { LII_OPTION_BACKOFF = LI_OPTION_BACKOFF_MS, /* with its cap, so LI_OPTION_BACKOFF_MAX_MS is no setting of its own */
+       LII_OPTION_JITTER = LI_OPTION_JITTER_PERCENT,
+       LII_OPTION_VARIABLE,
+       LII_OPTION_COUNT };
+#define LII_OPTION_BIT(option) (UINT32_C(1) << (option))
+/* What this run has given a function other than by short calls (settings/baseline.c). */
+typedef struct lii_baseline {
+    uint32_t set;        /* LII_OPTION_BIT of each setting that a long call has changed last */
+    uint32_t timeout_ms; /* this and the next are those of its registration; 0: this run has not registered it */
+    char dead_letter[264];
+} lii_baseline;
+/* attributes may be NULL, and gets those of the registration. A function that does not exist gives zeros. */
+void lii_baseline_get(li_engine *engine, const char *name, lii_baseline *baseline, lii_buf *attributes);
+void lii_baseline_unset(li_engine *engine, const char *name, int32_t option); /* the last change was a short call's */
+/* Gives one setting of an event invoke config its default, and removes a config that has no other. */
+li_status lii_event_config_reset(li_engine *engine, const char *name, int32_t option, li_error *err);
+
+#endif
