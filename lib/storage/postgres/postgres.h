@@ -15,7 +15,7 @@
  *   take.c, lease.c, list.c   events are leased, read and listed
  *   jobs.c     events by state, and the index of failed ones
  *   lanes.c    lanes, and what is in them
- *   keeper.c   heartbeats, dead hosts and maintenance
+ *   keeper.c   heartbeats, with hosts.c for dead hosts and upkeep.c for maintenance
  *   pulse.c    heartbeats while the keeper waits for a slow query
  *   excuse.c   events of a process that stops or was paused do not count as crashes
  *   reconcile.c   compares the host's leases with the table's after a gap
@@ -742,7 +742,7 @@ li_status lii_pg_read_keys(lii_pg *q, const PGresult *result, uint64_t asked_ms)
 void lii_pg_few_counts_call(lii_pg *q, lii_pg_call *call);
 void lii_pg_read_few_counts(lii_pg *q, const PGresult *result);
 
-/* ---- keeper.c */
+/* ---- keeper.c and hosts.c */
 enum { LII_PG_BEATS = 5 }; /* heartbeats in a TTL */
 li_status lii_pg_host_begin(lii_pg *q, li_error *err);
 void lii_pg_host_end(lii_pg *q);

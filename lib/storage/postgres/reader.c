@@ -1,6 +1,6 @@
 /* reader.c - the leases that give each stream mapping one reader in a cluster, and the checkpoints that only this
  * reader can write. mapping/steps/lease.c calls it. A lease is a row with the number of a server. No clock ends it: it ends
- * when that server gives it up or is gone (keeper.c), and a server that comes back has a new number. */
+ * when that server gives it up or is gone (hosts.c), and a server that comes back has a new number. */
 #include "storage/postgres/message.h"
 
 li_status lii_pg_reader_holds(void *self, uint64_t lease)

@@ -1,0 +1,83 @@
+/* upkeep.c - follows upgrades of the schema, deletes old rows and vacuums. keeper.c calls it after a heartbeat. */
+#include "storage/postgres/keeper.h"
+
+enum { VACUUM_MOVES = 100000 }; /* of events, by this host */
+
+/* Locks out the releases that would damage today's rows, as soon as none of their hosts is alive (tables.c). */
+void lii_pg_raise_oldest(lii_pg *q)
+{
+    PGresult *result;
+    lii_pg_call call;
+
+    if (q->keeping.has_raised_oldest)
+        return;
+    lii_pg_call_init(&call, LII_PG_RAISE_OLDEST);
+    lii_pg_add_number(&call, LII_PG_OLDEST);
+    q->keeping.has_raised_oldest = lii_pg_ask_keep(q, &call, &result, NULL) == LI_OK &&
+                                   lii_pg_number(result, 0, 0) >= LII_PG_OLDEST;
+    lii_pg_clear(&result, 1);
+}
+
+/* An administrator or another host may upgrade the tables while this one runs. */
+void lii_pg_refresh_version(lii_pg *q)
+{
+    PGresult *result;
+    lii_pg_call call;
+
+    if (q->version >= LII_PG_SCHEMA)
+        return;
+    lii_pg_call_init(&call, LII_PG_VERSION);
+    if (lii_pg_ask_keep(q, &call, &result, NULL) == LI_OK && PQntuples(result) == 1)
+        q->version = (int)lii_pg_number(result, 0, 0);
+    lii_pg_clear(&result, 1);
+    if (q->version >= LII_PG_SCHEMA)
+        lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL, "the tables have been upgraded");
+}
+
+/* Autovacuum looks once a minute, when a million rows may have ended. This is sent, and looked after in the next
+ * rounds. */
+void lii_pg_vacuum(lii_pg *q)
+{
+    uint64_t moves;
+    PGresult *result;
+
+    if (q->care.conn) {
+        if (!PQconsumeInput(q->care.conn) || !PQisBusy(q->care.conn)) {
+            while ((result = PQgetResult(q->care.conn)) != NULL)
+                PQclear(result);
+            lii_pg_disconnect(&q->care);
+        }
+        return;
+    }
+    pthread_mutex_lock(&q->lock);
+    moves = q->locked.moves;
+    pthread_mutex_unlock(&q->lock);
+    if (moves - q->keeping.vacuumed < VACUUM_MOVES || lii_pg_connect(q, &q->care, NULL) != LI_OK)
+        return;
+    q->keeping.vacuumed = moves;
+    if (!PQsendQuery(q->care.conn, q->sql[LII_PG_VACUUM]))
+        lii_pg_disconnect(&q->care);
+}
+
+void lii_pg_forget_old_rows(lii_pg *q)
+{
+    const li_queue_host *host = q->host;
+    PGresult *result;
+    lii_pg_call call;
+
+    if (host->keys_since) {
+        lii_pg_call_init(&call, LII_PG_OLD_KEYS);
+        lii_pg_add_number(&call, lii_pg_keys_since(q));
+        lii_pg_ask_keep(q, &call, &result, NULL);
+        lii_pg_clear(&result, 1);
+    }
+    lii_pg_call_init(&call, LII_PG_FORGET_CHANGES);
+    lii_pg_ask_keep(q, &call, &result, NULL);
+    lii_pg_clear(&result, 1);
+    lii_pg_call_init(&call, LII_PG_FORGET_BATCHES);
+    lii_pg_ask_keep(q, &call, &result, NULL);
+    lii_pg_clear(&result, 1);
+    lii_pg_call_init(&call, LII_PG_FORGET_HOSTS);
+    lii_pg_ask_keep(q, &call, &result, NULL);
+    lii_pg_clear(&result, 1);
+}
