@@ -1,10 +1,11 @@
-/* batch.c - what waits becomes the arguments of one transaction: an array for each column. */
+/* batch.c - builds the statements of one transaction from the pending requests and changes. Rows are passed as one
+ * array for each column. commit.c sends the result. */
 #include <string.h>
 
 #include "base/tail.h"
 #include "storage/postgres/postgres.h"
 
-/* Where the arguments of each statement begin in q->batch.arrays. */
+/* The index in q->batch.arrays of each statement's first argument. */
 enum {
     OF_PUT = 0,
     OF_KEYED = 10,
@@ -322,7 +323,7 @@ static int is_shared(lii_pg *q, li_slice table)
     return 0;
 }
 
-/* Rows of executions, which hosts add to in turn. */
+/* Adds the writes that extend the history of a durable execution, which several hosts may try at the same time. */
 static li_status add_appends(lii_pg *q, lii_pg_batch *b)
 {
     lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_WRITE);
@@ -504,7 +505,8 @@ static void add_fence(lii_pg *q, lii_pg_batch *b)
     lii_pg_add_number(call, checks_clock ? now_ms + TOLERANCE_MS : UINT64_MAX);
 }
 
-/* The first call names the commit: of two copies of it one changes nothing. */
+/* The first statement stores the commit's number (LII_PG_FENCE), so a commit that is sent twice is applied only
+ * once. */
 li_status lii_pg_batch_build(lii_pg *q, lii_pg_batch *b)
 {
     li_status status;

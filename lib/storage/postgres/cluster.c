@@ -1,10 +1,10 @@
-/* cluster.c - what is told of the hosts that share a database, and of how this one gets along with it. */
+/* cluster.c - reports the hosts that share a database, and the state and metrics of this host's use of it. */
 #include "json/write.h"
 #include "storage/postgres/postgres.h"
 
 enum { LANES_TOLD = 100 };
 
-/* What this host runs, as a JSON object: how many events of each lane. */
+/* Writes a JSON object with the number of events that this host has leased, for up to LANES_TOLD lanes. */
 void lii_pg_write_running(lii_pg *q, lii_buf *out)
 {
     lii_json_writer w;

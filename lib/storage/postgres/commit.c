@@ -1,9 +1,9 @@
-/* commit.c - whatever waits becomes one transaction: puts, outcomes and settings, whose callers are answered, and ends
- * and delays.
+/* commit.c - group commit. All pending work becomes one transaction: requests (puts, outcomes and settings), whose
+ * callers get a result, and changes (ends and delays of events), for which nobody waits.
  *
- * One commit is under way at a time, and what comes meanwhile gathers for the next. Each has a number, which it writes
- * into a row of ours. When no answer comes, that row tells whether the commit is there; it is sent again only if it is
- * not. Ends and delays name their lease, so that writing them twice does nothing. */
+ * Only one commit is in progress at a time, and new work gathers for the next. Each commit writes its sequence number
+ * into this host's row of the table `batch`. If the response is lost, that row shows whether the commit was applied,
+ * and it is sent again only if it was not. Ends and delays must match their lease, so they are idempotent. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -192,7 +192,7 @@ static void note_known(lii_pg *q, const lii_pg_batch *b, const PGresult *found, 
         }
 }
 
-/* What another host was first to add to is as it left it, and whoever asked decides again. */
+/* An append that is missing from `found` lost to another host and wrote nothing. Its caller gets LI_E_CONFLICT. */
 static void note_appended(const lii_pg_batch *b, const PGresult *found)
 {
     lii_pg_request *r;
@@ -207,7 +207,7 @@ static void note_appended(const lii_pg_batch *b, const PGresult *found)
     }
 }
 
-/* The commit is there, and its answer was lost. */
+/* Queries the results of a commit that was applied, but whose response was lost. */
 static void ask_for_known(lii_pg *q, const lii_pg_batch *b)
 {
     PGresult *found;
@@ -230,7 +230,7 @@ static void ask_for_known(lii_pg *q, const lii_pg_batch *b)
     }
 }
 
-/* Each outcome whose lease was lost is told so. */
+/* Passes the results of a commit to its requests. An outcome whose lease was lost gets LI_E_NOT_FOUND. */
 static void note_results(lii_pg *q, lii_pg_batch *b, PGresult **results)
 {
     lii_pg_request *r;
@@ -288,7 +288,7 @@ static li_status send_batch(lii_pg *q, lii_pg_batch *b)
         note_results(q, b, results);
     } else if (results[0] && (lii_pg_is_error(results[0], "22012") || lii_pg_is_error(results[0], "25006"))) {
         if (lii_pg_is_error(results[0], "25006"))
-            lii_pg_disconnect(&q->commit); /* it only reads: there may be another that writes */
+            lii_pg_disconnect(&q->commit); /* the server is read-only; a new connection may find the primary */
         status = LI_E_UNKNOWN;
     }
     b->is_blocked = (b->keys >= 0 && is_blocked(b, results[b->keys - 1])) || /* the put comes before its question */
@@ -297,7 +297,7 @@ static li_status send_batch(lii_pg *q, lii_pg_batch *b)
     return status;
 }
 
-/* Is the commit there whose answer did not come? */
+/* Finds out whether the commit whose response was lost has been applied. */
 static li_status look_up(lii_pg *q, int *is_there, li_error *err)
 {
     PGresult *result;
@@ -311,7 +311,7 @@ static li_status look_up(lii_pg *q, int *is_there, li_error *err)
     lii_pg_add_number(&call, q->batch.id);
     status = lii_pg_ask(q, &q->commit, &call, 1, &result, err);
     if (status == LI_OK && PQntuples(result) == 0) {
-        q->batch.id = 0; /* our row is gone: nobody has looked for days */
+        q->batch.id = 0; /* our row was deleted after days without a commit */
     } else if (status == LI_OK) {
         number = lii_pg_number(result, 0, 0);
         *is_there = number > q->batch.number;
@@ -323,7 +323,7 @@ static li_status look_up(lii_pg *q, int *is_there, li_error *err)
     return status;
 }
 
-/* 0: the queue is being closed. */
+/* Sleeps for ms. Returns 0, possibly earlier, if the queue is being closed. */
 int lii_pg_pause(lii_pg *q, unsigned ms)
 {
     struct timespec until;
@@ -394,7 +394,7 @@ static li_status write_batch(lii_pg *q, lii_pg_batch *b)
 
 /* ---- answered */
 
-/* Something waits in the lane from now on. With the lock. */
+/* An event in the lane is due at due_ms. Moves next_due and the start of the next take back to include it. */
 static void lower_locked(const lii_pg *q, lii_pg_lane *lane, uint64_t due_ms, int is_new)
 {
     uint64_t due = lii_pg_to_db(q, due_ms);
@@ -445,7 +445,7 @@ static void retry_changes_locked(lii_pg *q, lii_pg_event *changes)
     *end = changes;
 }
 
-/* Changes are over when they are written; others are tried again. */
+/* Frees the batch's changes if they were written, and otherwise queues them for a retry. */
 static void settle_changes(lii_pg *q, lii_pg_batch *b, li_status status)
 {
     uint64_t now_ms = q->host ? q->host->now_ms(q->host->engine) : 0;
@@ -480,7 +480,7 @@ static void settle_changes(lii_pg *q, lii_pg_batch *b, li_status status)
         lii_free(&q->allocator, e->error);
         lii_free(&q->allocator, e);
         if (is_due && q->host && !q->is_closing)
-            q->host->wake(q->host->engine, lane); /* it may have looked before this was there */
+            q->host->wake(q->host->engine, lane); /* the engine may have polled before this commit */
     }
 }
 
@@ -553,7 +553,7 @@ static void note_trouble_locked(lii_pg *q, const lii_pg_batch *b, li_status stat
         snprintf(q->locked.commit_trouble, sizeof q->locked.commit_trouble, "%.199s", b->error.text);
 }
 
-static _Thread_local int is_answering; /* this thread is in a callback: it cannot wait for that to end */
+static _Thread_local int is_answering; /* this thread is in a commit's callback, so it must not wait for callbacks */
 
 /* Threads that send in a loop return just after their commit. If the next one began without them, they would form two
  * groups that take turns, and need twice the commits. A lone sender never waits here. */
@@ -581,7 +581,7 @@ static void end_turn_locked(lii_pg *q, uint64_t began_ns)
         pthread_cond_broadcast(&q->idle);
 }
 
-/* With the turn, which ends before anybody is called: who is called may ask for another. */
+/* The caller has the turn (is_committing). It is released before the callbacks run, because they may need a commit. */
 static void commit(lii_pg *q)
 {
     li_status status;
@@ -627,7 +627,7 @@ static void commit(lii_pg *q)
     pthread_mutex_unlock(&q->lock);
 }
 
-/* One more commit, or the wait for one that is under way. With the lock, which is open meanwhile. */
+/* Runs one commit, or waits if one is in progress or nothing is pending. It releases q->lock meanwhile. */
 void lii_pg_turn_locked(lii_pg *q)
 {
     if (q->locked.is_committing || (!q->locked.first && !q->locked.changed_first && !q->locked.again)) {

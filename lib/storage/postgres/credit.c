@@ -1,8 +1,10 @@
-/* credit.c - reserved concurrency is one number for all hosts: its credits are rows, which a host borrows for a moment.
+/* credit.c - enforces reserved concurrency across all hosts. Each unit of it is a credit: a row that a host borrows for
+ * a short time.
  *
- * Whoever has none left asks for one, then for two, four and so on. A moment later it gives back what no handler uses;
- * and, when others wait, what its handlers use, as they end. A host that has given no sign of life for half a TTL has
- * no credits: its own end with their last handler, before anybody else gets them. */
+ * A host that has no free credit asks for one, then for two, four and so on. After MOMENT_MS it returns those that no
+ * handler uses. If other hosts are waiting, it also returns the rest as their handlers end. A host that has written no
+ * heartbeat for half a TTL stops using its credits, and other hosts get them only after its last handler must have
+ * ended. */
 #include <stdio.h>
 #include <string.h>
 
@@ -33,7 +35,8 @@ static lii_pg_credit *credit_of(lii_pg *q, const char *function)
     return credits;
 }
 
-/* Our number; 0: others may hold us for dead. What was borrowed under another number is theirs. */
+/* Returns this host's number, or 0 if other hosts may consider it dead. If the number has changed, the credits that
+ * were borrowed under the old one are dropped. */
 static uint64_t living_host(lii_pg *q)
 {
     uint64_t host = 0;
@@ -161,7 +164,7 @@ static void give_back(lii_pg *q, lii_pg_credit *c)
     c->is_doubted = status != LI_OK;
     c->is_yielding = !c->is_doubted && lii_pg_number(result, 0, 0) != 0;
     if (c->is_yielding)
-        c->again_ms = lii_pg_clock_ms() + MOMENT_MS + REFUSED_MS; /* it is their turn */
+        c->again_ms = lii_pg_clock_ms() + MOMENT_MS + REFUSED_MS; /* let the waiting hosts borrow first */
     else if (c->held > 0)
         q->host->lend(q->host->engine, c->name, c->held);
     lii_pg_clear(&result, 1);

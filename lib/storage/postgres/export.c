@@ -1,4 +1,4 @@
-/* export.c - what is in the database as JSON lines, while hosts work on it. */
+/* export.c - exports the contents of the database as JSON lines, while hosts go on using it. */
 #include <string.h>
 
 #include "base/format/lines.h"
@@ -47,7 +47,7 @@ static li_status one_event(exporter *x, const PGresult *result, int row)
     return write_line(x);
 }
 
-/* A page is a transaction: one that lasted would keep what ends meanwhile from being cleaned away. */
+/* Each page is a transaction of its own, because a long one would keep VACUUM from removing finished events. */
 static li_status each_event(exporter *x, li_error *err)
 {
     li_status status = LI_OK;

@@ -42,7 +42,8 @@ static int call_gone(lii_pg *q, uint64_t id, uint64_t beat)
     return is_gone;
 }
 
-/* Somebody has our name. If he gives no sign of life for a TTL, he was ours before we died. */
+/* Handles a host that is registered under our name. If its heartbeat does not advance for a TTL, it is a previous run
+ * of this host, and is marked as gone. Otherwise the name is in use. */
 static li_status inherit(lii_pg *q, li_error *err)
 {
     uint64_t id, first_id, beat, first;
@@ -146,7 +147,7 @@ void lii_pg_host_end(lii_pg *q)
     if (q->locked.id != 0) {
         lii_pg_call_init(&call, LII_PG_LEAVE);
         lii_pg_add_number(&call, q->locked.id);
-        q->keep.answer_ms = FAREWELL_MS; /* without one the others find out by themselves */
+        q->keep.answer_ms = FAREWELL_MS; /* if this fails, the others notice the missing heartbeats */
         lii_pg_ask_keep(q, &call, &result, NULL);
         q->keep.answer_ms = LII_PG_ANSWER_MS;
         lii_pg_clear(&result, 1);
@@ -205,7 +206,7 @@ static void unwatch_gone(lii_pg *q, uint64_t now_ms)
     atomic_store(&q->has_peers, n > 0);
 }
 
-/* Keep who is gone. A row that is not there any more had no leases left. */
+/* Stores the numbers of the hosts that are gone. A host whose row was deleted had no leases left, and is not needed. */
 static void keep_gone(lii_pg *q, const uint64_t *ids, size_t n)
 {
     uint64_t *copy = lii_alloc(&q->allocator, (n + 1) * sizeof *copy);
@@ -221,7 +222,7 @@ static void keep_gone(lii_pg *q, const uint64_t *ids, size_t n)
     old = q->locked.gone;
     q->locked.gone = copy;
     q->locked.n_gone = n;
-    for (i = 0; is_news && i < q->locked.n_lanes; i++) { /* what he had taken may lie anywhere */
+    for (i = 0; is_news && i < q->locked.n_lanes; i++) { /* a dead host's events may be anywhere in a lane */
         q->locked.lanes[i].from_start_ms = 0;
         q->locked.lanes[i].is_due_known = 0;
     }
@@ -238,7 +239,7 @@ void lii_pg_hosts_read(lii_pg *q, const PGresult *result)
     size_t n = 0;
 
     if (q->keeping.n_opened != q->keep.n_opened && !lii_pg_has_pulse(q))
-        q->keeping.n_hosts = 0; /* there was a gap: nobody is known to have stood still */
+        q->keeping.n_hosts = 0; /* after a reconnect, time the other hosts' heartbeats anew */
     q->keeping.n_opened = q->keep.n_opened;
     for (int i = 0; gone && i < rows; i++) {
         uint64_t id = lii_pg_number(result, i, 0);

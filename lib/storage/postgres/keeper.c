@@ -6,8 +6,8 @@
 #include "storage/postgres/keeper.h"
 
 enum {
-    COUNT_MS = 5000,      /* between two counts, and at least */
-    COUNT_SHARE = 50,     /* so many times as long as one takes */
+    COUNT_MS = 5000,      /* the pause between two counts, unless there is a new lane */
+    COUNT_SHARE = 50,     /* the pause is longer by this many times the duration of the last count */
     QUICK_COUNT_MS = 100, /* after a slower count, the next one is no part of a heartbeat */
     SKIPS = 10,           /* times that a failed question is left out; more than there are questions */
     FORGET_MS = 600000,

@@ -1,10 +1,12 @@
-/* lanes.c - lanes by name, by our number and by the database's; what is in them, and which keys their events had. */
+/* lanes.c - finds lanes by name, by this host's number for them and by their ID in the database. It also counts their
+ * events, and tells the engine the idempotency keys that other hosts have accepted. */
 #include <poll.h>
 #include <string.h>
 
 #include "storage/postgres/postgres.h"
 
-enum { OVERLAP_MS = 3000 }; /* keys of other hosts are asked for again so long: commits and clocks differ */
+/* Queries for new idempotency keys overlap by this much, because commits take time and clocks differ. */
+enum { OVERLAP_MS = 3000 };
 
 li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *number)
 {
@@ -40,7 +42,7 @@ li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *
     return LI_OK;
 }
 
-/* Other hosts' events are counted from time to time: never below nothing. */
+/* Subtracts an event from the counts. They stop at 0, because another host's event may not have been counted yet. */
 void lii_pg_leave_locked(lii_pg *q, const li_event_header *h)
 {
     lii_pg_lane *lane = &q->locked.lanes[h->lane];
@@ -57,7 +59,7 @@ void lii_pg_leave_locked(lii_pg *q, const li_event_header *h)
         lane->oldest_ms = 0;
 }
 
-/* The number of a lane by its id; UINT32_MAX: not known. */
+/* Returns the number of the lane with this database ID, or UINT32_MAX if it is unknown. */
 uint32_t lii_pg_number_of_locked(const lii_pg *q, uint64_t id)
 {
     if (id < q->locked.cap_by_id && q->locked.by_id[id])
@@ -214,7 +216,8 @@ static uint64_t sum_of_counts(const PGresult *result)
     return all;
 }
 
-/* What we do while it is counted is in neither number: unless all was quiet, only a large difference is believed. */
+/* A count may miss what this host does while it runs. It therefore replaces our estimate only if this host was idle
+ * meanwhile, or if the difference is large. */
 static void count_end(lii_pg *q, const PGresult *result)
 {
     uint64_t all = sum_of_counts(result);

@@ -1,10 +1,10 @@
-/* lease.c - what this host has taken, by the tokens that the engine knows. */
+/* lease.c - keeps the events that this host has leased, and maps the engine's lease tokens to them. */
 #include <string.h>
 
 #include "base/invariant.h"
 #include "storage/postgres/postgres.h"
 
-/* A token names a slot and how often it was used. */
+/* Makes room for n more leases. A token consists of the index of a slot and its generation, which counts its uses. */
 li_status lii_pg_slots_reserve_locked(lii_pg *q, size_t n)
 {
     uint32_t cap = q->locked.cap_slots ? q->locked.cap_slots * 2 : 512;
@@ -22,7 +22,7 @@ li_status lii_pg_slots_reserve_locked(lii_pg *q, size_t n)
     return LI_OK;
 }
 
-/* There is room for its slot. */
+/* The caller must have reserved a slot. Returns the token. */
 uint64_t lii_pg_lease_begin_locked(lii_pg *q, lii_pg_event *e, uint64_t until_ms)
 {
     lii_pg_lane *lane = &q->locked.lanes[e->header.lane];
@@ -85,7 +85,8 @@ void lii_pg_lease_fill(const lii_pg_event *e, uint64_t token, li_lease *lease)
     lease->lost_starts = e->lost;
 }
 
-/* Leases of ours that have run out by the engine's clock: the row need not know, the old token does. */
+/* Leases again the events whose lease on this host has expired by the engine's clock. The row stays unchanged, because
+ * the new token is enough to invalidate the old one. */
 size_t lii_pg_take_expired_locked(lii_pg *q, lii_pg_lane *lane, uint64_t now_ms, uint64_t until_ms, size_t max,
                                   li_lease *leases)
 {

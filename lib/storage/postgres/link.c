@@ -1,4 +1,5 @@
-/* link.c - a connection: a transaction's statements go out together, and their results are awaited until a deadline. */
+/* link.c - one database connection. The statements of a transaction are sent together in libpq's pipeline mode, and
+ * their results are awaited until a deadline. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -46,7 +47,7 @@ void lii_pg_call_init(lii_pg_call *call, int sql)
     call->n = 0;
 }
 
-/* Numbers beyond those of a bigint become its largest: "never" stays never. */
+/* Clamps a value to the range of bigint, so that UINT64_MAX ("never") does not become negative. */
 static uint64_t bounded(uint64_t value)
 {
     return value > INT64_MAX ? INT64_MAX : value;
@@ -76,7 +77,8 @@ void lii_pg_make_null(lii_pg_call *call, int n)
     call->lengths[n] = NO_VALUE;
 }
 
-enum { ARRAY_HEAD = 20, ARRAY_COUNT = 12 }; /* dimensions, has NULL, type, count, first index */
+/* The header of a binary array: dimensions, NULL flag, element type, count and lower bound, with 4 bytes each. */
+enum { ARRAY_HEAD = 20, ARRAY_COUNT = 12 };
 
 void lii_pg_array_begin(lii_buf *array, uint32_t type)
 {
@@ -161,7 +163,8 @@ static int is_cut_off(lii_pg *q, const lii_pg_link *link)
     return link != &q->keep && lii_pg_silent_ms(q) > (q->ttl_ms > SILENCE_MS ? q->ttl_ms : SILENCE_MS);
 }
 
-/* "canceling wait for synchronous replication": the commit is here, and perhaps not on the standby. */
+/* Detects the warning "canceling wait for synchronous replication": the primary has the commit, but the standby may
+ * not. */
 static void notice(void *user, const PGresult *result)
 {
     const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
@@ -181,7 +184,8 @@ void lii_pg_disconnect(lii_pg_link *link)
     memset(link->is_prepared, 0, sizeof link->is_prepared);
 }
 
-/* What libpq says of the last server that it tried: `connection to server at "…", port … failed: FATAL:  …`, and a hint below. */
+/* Extracts the reason for the last server that libpq tried, from a message such as `connection to server at "…", port …
+ * failed: FATAL: …`. A hint on the next line is left out. */
 static li_slice reason_of(const char *text)
 {
     static const char *const marks[] = { "failed: ", "FATAL:  " };
@@ -282,7 +286,7 @@ static int set_server_keepalive(lii_pg *q, lii_pg_link *link)
 
 li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err)
 {
-    /* What stands before the URI is a default, what stands behind it always holds. */
+    /* The URI (dbname) overrides the parameters before it, and those after it override the URI. */
     const char *const names[] = { "connect_timeout",           "target_session_attrs",
                                   "tcp_user_timeout",          "keepalives_idle",
                                   "fallback_application_name", "dbname",
@@ -352,7 +356,7 @@ static void check_demotion(lii_pg *q, const lii_pg_link *link, const PGresult *r
 static li_status status_of(const PGresult *result)
 {
     static const struct {
-        const char *state; /* or its class */
+        const char *state; /* an SQLSTATE, or its two-character class */
         li_status status;
     } known[] = { { "53100", LI_E_NOSPC },   { "42501", LI_E_DENIED }, { "57014", LI_E_TIMEOUT },
                   { "55P03", LI_E_TIMEOUT }, { "54", LI_E_TOO_LARGE }, { "LI001", LI_E_CONFLICT } };
@@ -405,7 +409,7 @@ static int collect(lii_pg *q, lii_pg_link *link, size_t n_own, size_t n, PGresul
             link->n_unread--;
         } else if (link->n_unread == 0 && at >= n_own && at < n_own + n && !results[at - n_own]) {
             results[at - n_own] = result;
-        } else { /* an error behind the last statement is the commit's */
+        } else { /* an error after the last statement means that the commit has failed */
             int is_bad = link->n_unread == 0 && PQresultStatus(result) == PGRES_FATAL_ERROR;
 
             PQclear(result);
@@ -415,8 +419,8 @@ static int collect(lii_pg *q, lii_pg_link *link, size_t n_own, size_t n, PGresul
     }
 }
 
-/* The server reads and plans a statement once for each connection, in a transaction of its own, whose result nobody
- * waits for: if that fails, so does what follows. */
+/* Prepares each statement once for each connection, in a transaction of its own. Nobody waits for that result, because
+ * a failure shows when the statement is used. */
 static int prepare(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n)
 {
     size_t i;
@@ -484,7 +488,8 @@ static int send_transaction(lii_pg *q, lii_pg_link *link, const lii_pg_call *cal
     return ok && PQpipelineSync(link->conn);
 }
 
-/* A pooler gave us another session, which does not have our statements: they are sent whole from now on. */
+/* Detects that a connection pooler has given us a session without our prepared statements. From then on, statements are
+ * sent as text. */
 static int has_lost_statements(lii_pg *q, lii_pg_link *link, const PGresult *result)
 {
     if (!link->has_prepared || !lii_pg_is_error(result, "26000"))
@@ -554,7 +559,7 @@ li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, siz
     return LI_OK;
 }
 
-/* All that is to be sent: half a transaction would keep its locks for as long as nothing follows. */
+/* Flushes all output, because a partly sent transaction would hold its locks until the rest arrives. */
 static int send_all(lii_pg *q, lii_pg_link *link)
 {
     uint64_t until_ms = lii_pg_clock_ms() + LII_PG_AGAIN_MS;
@@ -566,7 +571,7 @@ static int send_all(lii_pg *q, lii_pg_link *link)
     return unsent == 0;
 }
 
-/* What was answered meanwhile is read, so that it does not gather. */
+/* Also reads and discards the results that have arrived, so that they do not pile up. */
 void lii_pg_send(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n)
 {
     int is_queued;

@@ -1,4 +1,4 @@
-/* list.c - what waits in a lane: the first of it, and all. */
+/* list.c - queries the events of a lane without leasing them: the next due time, and the list of all. */
 #include <string.h>
 
 #include "storage/postgres/postgres.h"
@@ -32,7 +32,7 @@ uint64_t lii_pg_next_due(void *self, uint32_t number)
     lii_pg_add_number(&call, 0);
     pthread_mutex_lock(&q->take.lock);
     if (lii_pg_ask_free(q, &call, &result) != LI_OK)
-        due = 0; /* it is asked again by a take, which says what is wrong */
+        due = 0; /* this causes a take, which reports the error */
     else if (PQntuples(result) > 0)
         due = lii_pg_from_db(q, lii_pg_number(result, 0, 0));
     PQclear(result);
@@ -46,7 +46,7 @@ uint64_t lii_pg_next_due(void *self, uint32_t number)
     return due;
 }
 
-/* A page after the other: each begins behind the last one's end. */
+/* Reads the lane in pages. Each page begins after the last (due, key) of the one before. */
 void lii_pg_each(void *self, uint32_t number,
                  int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased), void *user)
 {

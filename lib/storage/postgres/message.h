@@ -34,7 +34,7 @@ typedef struct lii_pg_local {
     uint64_t count_took_ms;
     uint64_t full_ms;             /* monotonic: until then, a large queue that seems full is not counted again */
     uint64_t from_ms;             /* a receive can begin its search here, after the dead rows of deleted messages */
-    uint64_t from_start_ms;       /* monotonic: when one last began at the start */
+    uint64_t from_start_ms;       /* monotonic: when a receive last searched from the start of the queue */
     void (*on_ready)(void *user); /* NULL: no consumer waits */
     void *user;
     lii_cluster_lost expired; /* this and owner never change */
@@ -59,7 +59,7 @@ typedef struct lii_pg_messages {
     } locked;
     struct { /* only the committing thread uses these */
         lii_buf arrays[LII_PG_MESSAGE_ARRAYS];
-        int sends, fifo_sends, settles; /* which call it is; -1: none */
+        int sends, fifo_sends, settles; /* indexes in lii_pg_batch.calls; -1: there is no such call */
     } batch;
     pthread_t watcher;
     int has_watcher;

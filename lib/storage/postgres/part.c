@@ -1,4 +1,4 @@
-/* part.c - a URI becomes a queue and a store, which share their connections. */
+/* part.c - opens a queue and a store from a PostgreSQL URI. The two share their connections. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,7 +36,7 @@ static void destroy(lii_pg *q)
         lii_pg_disconnect(links[i]);
         pthread_mutex_destroy(&links[i]->lock);
     }
-    while ((e = q->locked.again) != NULL) { /* of a database that did not come back: their leases end with this host */
+    while ((e = q->locked.again) != NULL) { /* unwritten changes; their leases end with this host */
         q->locked.again = e->next;
         lii_free(&allocator, e->error);
         lii_free(&allocator, e);
@@ -126,7 +126,7 @@ static int is_option_of_libpq(li_slice name)
 {
     PQconninfoOption *all = PQconndefaults();
     PQconninfoOption *o;
-    int is_known = lii_slice_is(name, "ssl"); /* as JDBC has it */
+    int is_known = lii_slice_is(name, "ssl"); /* libpq accepts it for compatibility with JDBC */
 
     for (o = all; o && o->keyword; o++)
         is_known |= lii_slice_is(name, o->keyword);
@@ -134,7 +134,8 @@ static int is_option_of_libpq(li_slice name)
     return is_known;
 }
 
-/* 1: it was one of ours; 0: it is libpq's; else an error. Values are never shown: they may be secrets. */
+/* Returns 1 for one of our options, 0 for one of libpq's, or an error. Messages never show a value, which may be
+ * secret. */
 static int read_pair(lii_pg *q, li_slice pair, li_error *err)
 {
     const char *equals = memchr(pair.ptr, '=', pair.len);
@@ -219,7 +220,7 @@ static li_status read_uri(lii_pg *q, li_slice uri, li_error *err)
     return LI_OK;
 }
 
-/* Where it is, for messages: hosts and database, without user and password. */
+/* Sets q->place, which messages show: the hosts and the database, without the user and the password. */
 static li_status name_place(lii_pg *q, li_error *err)
 {
     PQconninfoOption *all = PQconninfoParse(q->uri, NULL);
@@ -228,7 +229,7 @@ static li_status name_place(lii_pg *q, li_error *err)
     const char *database = NULL;
     const char *service = NULL;
 
-    if (!all) /* libpq's own text would show all of it */
+    if (!all) /* libpq's message would show the whole URI, including the password */
         return lii_fail(
             err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
             "invalid PostgreSQL URI; use postgresql://[USER@]HOST[:PORT][,HOST…]/DATABASE[?name=value&…], and encode special "
@@ -250,7 +251,7 @@ static li_status name_place(lii_pg *q, li_error *err)
     return LI_OK;
 }
 
-/* A name that nobody has. */
+/* Gives this host a random name, unless the URI has named it. */
 static li_status name_host(lii_pg *q, li_error *err)
 {
     uint64_t seed = lii_random_system_seed();
@@ -381,7 +382,7 @@ li_status lii_pg_open(li_slice uri, const li_allocator *given, int may_make, lii
     status = connect_to(q, uri, err);
     if (status == LI_OK)
         status = lii_pg_schema_ready(q, may_make, err);
-    q->lend.answer_ms = q->ttl_ms / 2; /* who waits longer may be held for dead */
+    q->lend.answer_ms = q->ttl_ms / 2; /* after a longer wait, other hosts may consider this one dead */
     if (status == LI_OK && may_make)
         status = begin(q, err);
     if (status != LI_OK) {

@@ -1,11 +1,11 @@
-/* postgres.h - the queue and the store in a PostgreSQL database, which any number of hosts share: what its files have
- * in common.
+/* postgres.h - internal declarations of the queue and the store in a PostgreSQL database that many hosts can share.
  *
- * What is true stands in rows. A host owns nothing but its leases; whatever else it has in memory is a copy or a count.
+ * The rows are the source of truth. A host owns only its leases; all else in its memory is a copy or a count.
+ * A take is a query that leases due events. The thread that runs the current commit is said to have the turn.
  *
  *   link.c     a connection: statements go out together, and their results are awaited until a deadline
  *   dial.c, ending.c   how a connection is opened, and how the engine's end limits all waits
- *   tables.c   the tables, and how they are made
+ *   tables.c   creates and upgrades the tables
  *   schema.c   all statements
  *   batch.c, commit.c   all puts, outcomes, settings, ends and delays that wait become one transaction
  *   held.c     puts that wait for a lock of another session, outside those transactions
@@ -25,16 +25,15 @@
  *   outcome.c  the state of an event that another host may have run
  *   locate.c   lanes and events that another host has just added
  *   credit.c   reserved concurrency, which hosts lend each other
- *   cluster.c  what is told of the hosts
+ *   cluster.c  reports on the hosts, and metrics
  *   follow.c   the changes of settings that other hosts have made, and the lock for changes
  *   message*.c, reader.c   shared local queues, and the leases of mappings (message.h)
- *   queue.c, store.c, part.c   the tables of functions, and how a URI becomes them
+ *   queue.c, store.c, part.c   li_queue_ops and li_store_ops, and opening them from a URI
  *
- * A lease is a number: the host's in the upper bits, one of its own in the lower ones. Every later write must match it.
- * It ends by the event's end, or when its host is known to be gone: no clock ends it.
+ * A lease is a number: the host's number in the upper bits, and a counter in the lower ones. Every later write to the
+ * event must match it. It ends when the event ends or its host is known to be gone, never by a timeout.
  *
- * Lock order: a link's lock, then lock. Nothing asks the database under lock, and callbacks are called without
- * either. */
+ * Lock order: a link's lock, then lock. No query runs under lock, and callbacks are called with neither held. */
 #ifndef LII_STORAGE_POSTGRES_POSTGRES_H
 #define LII_STORAGE_POSTGRES_POSTGRES_H
 
@@ -57,26 +56,26 @@
 #include "storage/postgres/message_sql.h"
 
 enum {
-    LII_PG_SCHEMA = 7,      /* version of the tables */
+    LII_PG_SCHEMA = 7,      /* the current version of the schema */
     LII_PG_USABLE = 3,      /* the lowest version that a host or an export can use without an upgrade */
     LII_PG_HAS_UNIQUE = 4,  /* the first version with unique keys */
     LII_PG_HAS_FAILURE = 5, /* the first version with the table failure and with mark_writer() */
     LII_PG_HAS_REPLACE = 6, /* the first version whose put_unique() applies LI_TAIL_REPLACE */
     LII_PG_OLDEST = 3,      /* the lowest version whose hosts leave these tables intact */
-    LII_PG_HOST_SHIFT = 40, /* of a lease: where the host's number begins */
-    LII_PG_BATCH = 4096,    /* events, and changes, of one transaction */
+    LII_PG_HOST_SHIFT = 40, /* the host's number begins at this bit of a lease */
+    LII_PG_BATCH = 4096,    /* the limit for events, and for changes, in one transaction */
     LII_PG_BATCH_BYTES = 8 << 20,
-    LII_PG_ANSWER_MS = 15000,   /* a statement is waited for so long */
-    LII_PG_PATIENCE_MS = 10000, /* so long a commit is tried before its callers are told that it failed */
-    LII_PG_AGAIN_MS = 100,      /* between two tries */
-    LII_PG_CHANGES_MS = 1000,   /* and, when only changes are left that nobody waits for */
+    LII_PG_ANSWER_MS = 15000,   /* the default timeout for a response */
+    LII_PG_PATIENCE_MS = 10000, /* a commit is retried for so long before its callers get an error */
+    LII_PG_AGAIN_MS = 100,      /* the pause between two tries */
+    LII_PG_CHANGES_MS = 1000,   /* the pause before failed changes are retried, if no caller waits */
     LII_PG_FOLLOW_MS = 5000,    /* a statement of follow.c is waited for so long */
     LII_PG_FAILURE_MS = 30000,  /* the check then forgets a failure, which may have stopped the traffic */
     LII_PG_LOCKED_MS = 30000,   /* a write waits so long for a locked table */
     LII_PG_LOST_TAKES = 64,
     LII_PG_TOLD = 32,
-    LII_PG_ARRAYS = 65,                      /* arguments of a commit */
-    LII_PG_CALLS = 16 + LII_PG_MESSAGE_CALLS /* and its statements */
+    LII_PG_ARRAYS = 65,                      /* the array arguments of a commit */
+    LII_PG_CALLS = 16 + LII_PG_MESSAGE_CALLS /* the most statements in a commit */
 };
 
 #define LII_PG_FEW 10000 /* events that a heartbeat counts; a macro, because it is part of a statement */
@@ -113,26 +112,26 @@ enum { LII_PG_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_MESSAGE_SQL_MAP(LII_PG_SQL_ENUM) L
 typedef struct lii_pg lii_pg;
 
 typedef struct lii_pg_link {
-    pthread_mutex_t lock;              /* whoever asks holds it */
+    pthread_mutex_t lock;              /* held while the connection is in use */
     PGconn *conn;                      /* NULL: not connected */
-    uint64_t n_opened;                 /* connections so far: another number means that there was a gap */
+    uint64_t n_opened;                 /* counts connections, so that a change reveals a reconnect */
     uint64_t generation;               /* of lii_pg, when this connection was opened */
-    int is_doubted;                    /* the server said that a commit may not have reached its standby */
+    int is_doubted;                    /* the server warned that a commit may not have reached its standby */
     int is_over_limit;                 /* the last attempt to connect met a limit of connections or descriptors */
     int is_locked_out;                 /* the last transaction ended with a lock timeout */
     uint64_t used_ms;                  /* monotonic: when it was last needed */
-    uint64_t failed_ms;                /* monotonic: when connecting failed last; 0: it did not */
-    uint32_t n_unread;                 /* results of statements that were sent and not waited for */
+    uint64_t failed_ms;                /* monotonic: when the last attempt to connect failed; 0: it succeeded */
+    uint32_t n_unread;                 /* transactions that were sent without waiting, and whose results are unread */
     uint8_t is_prepared[LII_PG_N_SQL]; /* the statements that this connection has */
     int has_prepared;                  /* any of them */
-    uint64_t answer_ms;                /* a statement is waited for so long */
+    uint64_t answer_ms;                /* the timeout for a response */
 } lii_pg_link;
 
-/* One statement with its arguments, which are borrowed; numbers are kept here. */
+/* One statement with its arguments. Numbers are copied into it, and other arguments are borrowed. */
 typedef struct lii_pg_call {
     int sql; /* LII_PG_… */
     int n;
-    const char *values[12]; /* NULL: the number */
+    const char *values[12]; /* NULL: the argument is in numbers, or is SQL NULL */
     int lengths[12];
     char numbers[12][8];
 } lii_pg_call;
@@ -141,27 +140,27 @@ void lii_pg_call_init(lii_pg_call *call, int sql);
 void lii_pg_add_number(lii_pg_call *call, uint64_t value);
 void lii_pg_add_bytes(lii_pg_call *call, const void *data, size_t len);
 void lii_pg_add_array(lii_pg_call *call, const lii_buf *array);
-void lii_pg_make_null(lii_pg_call *call, int n); /* the argument with this number, from 0 */
+void lii_pg_make_null(lii_pg_call *call, int n); /* sets argument n (from 0) to SQL NULL */
 
-enum { LII_PG_INT8 = 20, LII_PG_BYTEA = 17, LII_PG_UUID = 2950 }; /* types of elements, as pg_type has them */
+enum { LII_PG_INT8 = 20, LII_PG_BYTEA = 17, LII_PG_UUID = 2950 }; /* OIDs of element types, from pg_type */
 void lii_pg_array_begin(lii_buf *array, uint32_t type);
 /* Begins an array for each letter of types: n for numbers, u for IDs, and b for bytes. */
 void lii_pg_arrays_begin(lii_buf *arrays, const char *types);
-void lii_pg_array_add(lii_buf *array, const void *data, size_t len); /* data NULL: NULL */
+void lii_pg_array_add(lii_buf *array, const void *data, size_t len); /* adds SQL NULL if data is NULL */
 void lii_pg_array_add_number(lii_buf *array, uint64_t value);
 
 uint64_t lii_pg_number(const PGresult *result, int row, int column);
 li_slice lii_pg_bytes(const PGresult *result, int row, int column); /* ptr is never NULL */
 
-/* Run n statements as one transaction; all of this with link->lock. results has n places, of which each gets a result
- * or NULL; lii_pg_clear ends them. LI_E_UNKNOWN: no answer came, and the link is closed. Any other error: nothing has
- * changed. */
+/* Runs n statements as one transaction. This and the following calls on a link need link->lock. Each of the n results
+ * is set, possibly to NULL; free them with lii_pg_clear. LI_E_UNKNOWN: the outcome is unknown, and the link is closed.
+ * After any other error, nothing has changed. */
 li_status lii_pg_ask(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n, PGresult **results,
                      li_error *err);
 void lii_pg_clear(PGresult **results, size_t n);
 li_status lii_pg_connect(lii_pg *q, lii_pg_link *link, li_error *err);
 void lii_pg_disconnect(lii_pg_link *link);
-/* one transaction, and do not wait for it */
+/* Sends one transaction without waiting for its results. */
 void lii_pg_send(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n);
 int lii_pg_is_error(const PGresult *result, const char *sqlstate);
 uint64_t lii_pg_silent_ms(lii_pg *q); /* for how long the keeper has had no answer */
@@ -186,24 +185,25 @@ void lii_pg_note_sign_of_server(lii_pg *q);
 
 enum { LII_PG_ENDED = 1, LII_PG_DELAYED = 2, LII_PG_SET_ASIDE = 3 };
 
-/* An event under a lease. When that ends it becomes the change that a commit writes: no end needs memory. */
+/* A leased event. When the lease ends, the same object becomes the change to commit, so ending cannot run out of
+ * memory. */
 typedef struct lii_pg_event lii_pg_event;
 struct lii_pg_event {
     li_event_header header;
-    lii_pg_event *next; /* of its lane's leases; of the changes */
+    lii_pg_event *next; /* in its lane's list of leases, or in a list of changes */
     lii_pg_event *prev;
     uint64_t key;
     uint64_t lease;
     uint64_t until_ms;
     uint64_t row_due;   /* by the database's clock */
-    const char *record; /* in data */
+    const char *record; /* points into data */
     char *error;        /* of note_error, which the delay stores; NULL: none */
     uint32_t record_len;
     uint32_t error_len;
     uint32_t slot;
     uint8_t lost;
     uint8_t outcome;
-    uint8_t change;         /* LII_PG_ENDED, …; 0: leased */
+    uint8_t change;         /* LII_PG_ENDED, _DELAYED or _SET_ASIDE; 0: it is still leased */
     uint8_t is_marked;      /* the take has already counted its start in the row */
     uint8_t is_started;     /* its handler was entered during this lease */
     uint8_t is_superseded;  /* its row is due again, or has a newer lease */
@@ -215,31 +215,31 @@ struct lii_pg_event {
         uint8_t condition;
         uint8_t drop_reason;
     } failure;
-    char data[]; /* payload, tail, record */
+    char data[]; /* the payload, the tail and the record */
 };
 
 typedef struct lii_pg_slot {
     lii_pg_event *event; /* NULL: free */
     uint32_t generation;
-    uint32_t next; /* free one */
+    uint32_t next; /* the next free slot */
 } lii_pg_slot;
 
 typedef struct lii_pg_lane {
     char *name;
     uint32_t name_len;
     uint32_t id;     /* in the database; 0: it has none yet, and so no events */
-    uint64_t events; /* of all hosts, as far as we know: counted from time to time, and by what we do in between */
-    uint64_t leased; /* by us */
+    uint64_t events; /* an estimate for all hosts: the last count, adjusted by this host's own work */
+    uint64_t leased; /* by this host */
     uint64_t bytes;
-    uint64_t oldest_ms;      /* accepted; 0: none */
-    uint64_t first_until_ms; /* the first of our leases that ends by its time */
+    uint64_t oldest_ms;      /* when its oldest event was accepted; 0: it has none */
+    uint64_t first_until_ms; /* the earliest expiry of this host's leases */
     lii_pg_event *leases;
-    uint64_t from_due; /* a take begins where the last one ended: what ended before may still lie there */
+    uint64_t from_due; /* a take resumes here, to skip the dead rows of finished events */
     uint64_t from_key;
     uint64_t from_start_ms;   /* monotonic: when one last began at the start; 0: the next one must */
     uint64_t rest_until_ms;   /* monotonic: until then, no other reason makes one begin there */
     int may_have_earlier;     /* the keeper has seen due events, which may be before from_due */
-    uint64_t next_due;        /* what next_due says, if it is known */
+    uint64_t next_due;        /* the cached result of lii_pg_next_due, if is_due_known */
     uint64_t due_before_take; /* stands in for next_due while a take asks for it again; otherwise UINT64_MAX */
     struct {                  /* due.c */
         uint64_t poll;        /* the last one that has found due events; see n_polls */
@@ -248,10 +248,10 @@ typedef struct lii_pg_lane {
     } due;
     int is_due_known;
     int is_woken;     /* the engine was told of due events, and has not come for them yet */
-    int is_asked_for; /* the engine knows it */
+    int is_asked_for; /* the engine has opened this lane */
 } lii_pg_lane;
 
-/* ---- requests: what a commit answers */
+/* ---- requests: writes whose callers get the result of a commit */
 
 /* Kinds of work. A request is a put, a resolve, a write, or a change of a local queue's messages. */
 enum {
@@ -298,20 +298,21 @@ typedef struct lii_pg_request {
     uint64_t lease;
     int32_t outcome;
     uint32_t reserved;
-    size_t n;                       /* events or changes */
-    li_queue_event *events;         /* PUT: behind, with their bytes */
-    const li_store_change *changes; /* WRITE: the caller's until the answer */
-    /* WRITE: the change whose row must be new, or another host was first and nothing is written; n: none */
+    size_t n;                       /* the number of events or changes */
+    li_queue_event *events;         /* PUT: stored after this struct, with their bytes */
+    const li_store_change *changes; /* WRITE: borrowed from the caller until done is called */
+    /* WRITE: the index of the change whose row must be new, or n if none must. If the row exists, nothing is
+     * written. */
     size_t first;
     lii_pg_guard guard; /* WRITE: one with conditions has a transaction of its own */
-    const char *record; /* RESOLVE: behind */
+    const char *record; /* RESOLVE: stored after this struct */
     size_t record_len;
     size_t max_together; /* after a lock timeout: its batch has at most so many requests; 0: any number */
     uint64_t held_ms;    /* PUT, monotonic: when it was first held */
     int has_new_lane;    /* PUT: one of its lanes had no known row when it came */
 } lii_pg_request;
 
-/* Another host, and since when its counter has stood still. */
+/* Another host, and since when its heartbeat counter has not changed. */
 typedef struct lii_pg_watched {
     uint64_t id;
     uint64_t beat;
@@ -323,32 +324,33 @@ typedef struct lii_pg_watched {
 typedef struct lii_pg_comparison {
     uint64_t next_ms; /* monotonic: it does not run before */
     int is_needed;
-    int n_failures; /* in a row */
+    int n_failures; /* consecutive failures */
 } lii_pg_comparison;
 
-/* Reserved concurrency of a function. */
+/* This host's share of the reserved concurrency of one function (credit.c). */
 typedef struct lii_pg_credit {
     char name[72];
-    uint64_t made;     /* rows that there are at least */
-    uint64_t held;     /* of them, ours */
-    uint64_t next;     /* so many are asked for next time */
-    uint64_t again_ms; /* monotonic: not before */
-    int is_doubted;    /* more may be ours */
+    uint64_t made;     /* the function has at least so many rows of credits */
+    uint64_t held;     /* how many of them this host holds */
+    uint64_t next;     /* how many to ask for next time */
+    uint64_t again_ms; /* monotonic: the earliest time to ask again */
+    int is_doubted;    /* a statement has failed, so the table may show more as ours than held */
     int is_yielding;   /* other hosts wait, so each credit goes back as soon as its handler ends */
 } lii_pg_credit;
 
 struct lii_pg {
     li_allocator allocator;
-    char *uri; /* without our own options; may hold a password: never shown */
+    char *uri; /* without our own options; never shown, because it may contain a password */
     char *schema;
     char *name; /* of this host */
     char *sql[LII_PG_N_SQL];
-    /* of prepared statements: by their text, since sessions behind a pooler may have those of another version */
+    /* The names of prepared statements. They derive from the text, because a pooled session may have another
+     * version's. */
     char names[LII_PG_N_SQL][24];
     lii_crc_words crc;
-    char place[128]; /* for messages: server and database */
+    char place[128]; /* the server and the database, for messages */
     uint64_t ttl_ms;
-    atomic_uint refs;       /* queue, store */
+    atomic_uint refs;       /* one for the queue, and one for the store */
     atomic_int is_threaded; /* the engine has workers, and the committer runs */
     atomic_int has_keeper;  /* the keeper and the lender run; otherwise the engine's calls do their work */
     atomic_int is_stepped;  /* the application steps the engine and has handlers, so it does not only send */
@@ -360,8 +362,8 @@ struct lii_pg {
     lii_sharing *sharing;   /* NULL: the host is no engine, or has a virtual clock */
     /* monotonic: since when the keeper has been trying to reach the database; 0: it has reached it */
     atomic_ullong unanswered_ms;
-    atomic_int is_leaving; /* its process ends soon */
-    /* a connection is one session of the server's: no pooler gives us another for each transaction */
+    atomic_int is_leaving; /* li_postgres_leave has announced that this process will exit soon */
+    /* Each connection is one server session: no pooler switches sessions between transactions. */
     atomic_int is_direct;
     struct { /* for metrics */
         atomic_ullong commits;
@@ -373,8 +375,8 @@ struct lii_pg {
     atomic_int version;    /* of the tables; the keeper reads it again while it is below LII_PG_SCHEMA */
     char why_old[400];     /* the warning about tables that could not be upgraded; "": they are up to date */
     atomic_int is_changed; /* another host has changed settings since we read them */
-    uint64_t seen_change;  /* the last one of that time */
-    uint64_t owner;        /* our row of batches when we opened: what is in our memory is under it */
+    uint64_t seen_change;  /* meta.changed when we read them */
+    uint64_t owner;        /* our row in the table `batch` at open; it owns the rows that this host keeps in memory */
 
     struct {                   /* clock.c; changed under lock */
         atomic_llong ahead_ms; /* the host's clock minus the database's */
@@ -399,24 +401,24 @@ struct lii_pg {
     atomic_int was_denied;         /* a statement was, and stall.c has not yet seen all privileges */
     atomic_ullong generation;      /* grows when the database was read-only or silent; older connections are replaced */
 
-    lii_pg_link commit;   /* whoever has the turn */
-    lii_pg_link take;     /* takes, questions */
-    lii_pg_link keep;     /* the keeper */
+    lii_pg_link commit;   /* for the thread that has the turn */
+    lii_pg_link take;     /* takes and other queries */
+    lii_pg_link keep;     /* heartbeats and the keeper's queries */
     lii_pg_link starts;   /* starts of handlers that their take has not counted */
-    lii_pg_link care;     /* while the table is vacuumed; the keeper's */
+    lii_pg_link care;     /* the keeper's; open only during a VACUUM */
     lii_pg_link lend;     /* credits */
     lii_pg_link follow;   /* changes of settings, and their lock */
     lii_pg_link search;   /* questions of locate.c, which must not delay takes */
-    lii_pg_link counting; /* while events are counted, which takes seconds when there are millions; the keeper's */
+    lii_pg_link counting; /* the keeper's; open only during a count, which takes seconds for millions of events */
 
     const li_queue_host *host;
     const li_store_host *store_host;
-    int is_closing; /* the engine is told nothing any more */
+    int is_closing; /* the engine is no longer notified */
 
-    struct {                      /* of who has the turn */
-        uint64_t id;              /* of our row of batches; 0: none yet */
-        uint64_t number;          /* of the last commit that is known to be there */
-        int is_doubted;           /* the next one may be there, too */
+    struct {                      /* only the thread that has the turn uses these */
+        uint64_t id;              /* of our row in the table `batch`; 0: none yet */
+        uint64_t number;          /* of the last commit that is known to be applied */
+        int is_doubted;           /* the next one may have been applied too */
         atomic_ullong failing_ms; /* monotonic: the first failed commit of this outage, or 0; the keeper resets it */
         uint64_t failed_ms;       /* monotonic: the latest */
         uint64_t notified_ms;     /* monotonic: when other hosts were last told of new events */
@@ -427,29 +429,29 @@ struct lii_pg {
     pthread_mutex_t lock;
     pthread_cond_t work;     /* for the committer */
     pthread_cond_t gathered; /* the requests that the next commit waits for have come */
-    pthread_cond_t idle;     /* a turn ended, or a write was answered */
+    pthread_cond_t idle;     /* a turn has ended, or a request has its result */
     struct {
         lii_table names; /* lane name -> number + 1 */
         lii_table rows;  /* locate.c: the rows of recently found events, by ID */
         lii_pg_lane *lanes;
         size_t n_lanes;
         size_t cap_lanes;
-        lii_pg_slot *slots; /* the first is not used */
+        lii_pg_slot *slots; /* slot 0 is not used */
         uint32_t n_slots;
         uint32_t cap_slots;
         uint32_t free_slot;
         uint32_t reserved;
         uint64_t events;
         uint64_t bytes;
-        uint64_t moves; /* of events into and out of the queue, by us */
+        uint64_t moves; /* how many events this host has added to or removed from the queue */
         lii_pg_request *first, *last;
         lii_pg_event *changed_first, *changed_last;
         lii_pg_event *writing; /* changes of the commit that is under way */
-        lii_pg_event *again;   /* changes of a commit that failed */
-        uint64_t asked;        /* requests ever */
-        uint64_t settled;      /* of them, those that a commit has decided */
-        uint64_t answered;     /* and those whose callers know */
-        uint64_t changed;      /* changes ever */
+        lii_pg_event *again;   /* changes of a failed commit, which are retried */
+        uint64_t asked;        /* the total number of requests */
+        uint64_t settled;      /* of them, those that have a result */
+        uint64_t answered;     /* of them, those whose callbacks have returned */
+        uint64_t changed;      /* the total number of changes */
         uint64_t written;      /* of them, those that a commit has tried */
         uint64_t n_flushing;   /* threads in lii_pg_flush, or waiting for a message's commit */
         uint64_t n_nested;     /* of them, those inside a callback of a commit */
@@ -457,15 +459,15 @@ struct lii_pg {
         uint64_t gather_ns;    /* ... until this monotonic time */
         int is_committing;
         int is_stopping;
-        uint32_t *by_id; /* number + 1 of the lane with this id in the database; 0: none */
+        uint32_t *by_id; /* database ID of a lane -> number + 1; 0: unknown */
         uint32_t cap_by_id;
-        uint32_t id; /* this host's number; 0: it has none now, and takes nothing */
+        uint32_t id; /* this host's number; 0: it has none at present, and takes no events */
         uint64_t next_lease;
         uint64_t n_ended_takes; /* next_lease, without a take that is under way */
-        uint64_t alive_ms;      /* monotonic: our last sign of life that was written */
+        uint64_t alive_ms;      /* monotonic: our last successful heartbeat */
         uint64_t *gone;         /* numbers of hosts that are gone and may still have leases */
         size_t n_gone;
-        uint64_t lost_takes[LII_PG_LOST_TAKES]; /* leases whose answer did not come */
+        uint64_t lost_takes[LII_PG_LOST_TAKES]; /* the leases of failed takes, whose rows count as free */
         size_t n_lost_takes;
         lii_buf absent_leases; /* excuse.c: those that other hosts may have taken over */
         lii_pg_stall stalls[LII_PG_KINDS_OF_WORK];
@@ -477,7 +479,7 @@ struct lii_pg {
         uint64_t n_counted;       /* events that the last count found */
         uint64_t n_polls;         /* due.c: that have asked for the lanes with due events */
         uint64_t recount_ms;      /* monotonic: a queue that seems full is not counted again before */
-        uint64_t late;            /* ends that came too late */
+        uint64_t late;            /* ends of events that found their lease lost */
         size_t n_new_lane_puts;   /* unsettled requests with has_new_lane */
         struct {                  /* held.c */
             lii_pg_request *first, *last;
@@ -493,26 +495,26 @@ struct lii_pg {
             int has_leader;
         } takers;
     } locked;
-    struct {                   /* of who holds keep.lock */
-        lii_pg_watched *hosts; /* the others, by number */
+    struct {                   /* guarded by keep.lock */
+        lii_pg_watched *hosts; /* the other hosts, in the order of their numbers */
         size_t n_hosts;
         size_t cap_hosts;
-        uint64_t n_opened; /* of the connection on which they were watched */
-        uint64_t beat_ms;  /* monotonic: when we last did what we do from time to time */
+        uint64_t n_opened; /* keep.n_opened when they were last listed */
+        uint64_t beat_ms;  /* monotonic: when lii_pg_beat last did its periodic work */
         uint64_t pulse_ms; /* monotonic: the last heartbeat of pulse.c; 0: none */
         uint64_t counted_ms;
         uint64_t count_took_ms;
-        uint64_t count_moves;  /* locked.moves when the count under way began */
-        int count_is_quiet;    /* nothing was on its way then */
+        uint64_t count_moves;  /* locked.moves when the current count began */
+        int count_is_quiet;    /* this host had no write pending at that time */
         uint64_t n_used_lanes; /* lanes in which the last count found events */
         uint64_t forgot_ms;
         uint64_t n_beats;        /* the counter in our row, at the last heartbeat */
         int has_raised_oldest;   /* older releases are locked out */
-        uint64_t last_lane;      /* the highest id that we know */
-        uint64_t counted_lane;   /* and knew at the last count */
+        uint64_t last_lane;      /* the highest lane ID that we know */
+        uint64_t counted_lane;   /* last_lane at the last count */
         uint64_t vacuumed;       /* locked.moves when the table was last vacuumed */
-        uint64_t told_ms;        /* keys that were accepted before are known to the engine */
-        uint64_t holder;         /* process id of the session with an old snapshot that was told last */
+        uint64_t told_ms;        /* the engine has the idempotency keys that were accepted before this time */
+        uint64_t holder;         /* the backend PID in the last warning about an old snapshot */
         char *told[LII_PG_TOLD]; /* the texts of warnings */
         size_t n_told;
         uint8_t n_skips[LII_PG_N_SQL];    /* how many more times a heartbeat leaves out this failed question */
@@ -530,12 +532,12 @@ struct lii_pg {
         uint64_t sweep_ms;   /* monotonic: lii_pg_wake_all leaves out empty lanes until then */
         uint64_t n_listened; /* keep.n_opened of the connection that listens */
     } watching;
-    struct {                 /* of who holds lend.lock */
-        pthread_cond_t work; /* for the lender */
+    struct {                 /* guarded by lend.lock */
+        pthread_cond_t work; /* wakes the lender thread */
         lii_pg_credit *credits;
         size_t n;
         size_t cap;
-        uint64_t host; /* our number when we borrowed them */
+        uint64_t host; /* this host's number when it borrowed the credits */
         int is_stopping;
         int reserved;
     } lending;
@@ -611,25 +613,25 @@ li_status lii_pg_open_lanes(void *self, const char *function);
 li_status lii_pg_count_lane(void *self, uint32_t number, uint64_t *n);
 
 /* ---- schema.c */
-char *lii_pg_sql_text(const lii_pg *q, const char *text); /* with the schema's name; NULL: no memory */
-int lii_pg_sql_make(lii_pg *q);                           /* all statements; -1: no memory */
+char *lii_pg_sql_text(const lii_pg *q, const char *text); /* replaces @ by the schema; NULL: out of memory */
+int lii_pg_sql_make(lii_pg *q);                           /* builds all statements; -1: out of memory */
 
 /* ---- tables.c */
 li_status lii_pg_schema_name(li_slice name, char quoted[68], li_error *err);
-/* look whether the tables are ours; make them, or what they lack */
+/* Checks that the tables are lambdainvoke's. With may_make, it creates or upgrades them. */
 li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err);
 
 /* ---- batch.c */
 
-/* A transaction in the making: what it writes, and the calls that write it. */
+/* A transaction that is being built: its requests and changes, and the statements that write them. */
 typedef struct lii_pg_batch {
     lii_pg_request *requests;
-    lii_pg_event *changes; /* by next */
+    lii_pg_event *changes; /* linked by next */
     size_t n_requests;
-    size_t n_changes; /* without those that are tried again */
+    size_t n_changes; /* not counting retried ones */
     lii_pg_call calls[LII_PG_CALLS];
     size_t n_calls;
-    int keys; /* which call it is; -1: none */
+    int keys; /* this and the following indexes are into calls; -1: there is no such call */
     int uniques;
     lii_pg_call known_uniques; /* asks what that call did, if its answer is lost */
     int appends;
@@ -647,16 +649,16 @@ typedef struct lii_pg_batch {
 void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b);
 int lii_pg_batch_may_reuse_key(const lii_pg_batch *b); /* it ends an event with a unique key, and puts one */
 li_status lii_pg_batch_build(lii_pg *q, lii_pg_batch *b);
-lii_pg_request *lii_pg_next_of(lii_pg_request *r, int32_t kind); /* r, or the next of its kind */
+lii_pg_request *lii_pg_next_of(lii_pg_request *r, int32_t kind); /* the first of this kind from r on, or NULL */
 uint32_t lii_pg_lane_id(lii_pg *q, uint32_t number);
 
 /* ---- commit.c */
-li_status lii_pg_new_number(lii_pg *q); /* our row of batches; with the turn, or before anybody has us */
+li_status lii_pg_new_number(lii_pg *q); /* inserts our row of `batch`; with the turn, or while opening */
 void lii_pg_ask_locked(lii_pg *q, lii_pg_request *r);
 void lii_pg_changed_locked(lii_pg *q, lii_pg_event *e);
-void lii_pg_turn_locked(lii_pg *q);       /* one commit, or the wait for one */
-void lii_pg_flush(lii_pg *q);             /* until all that was asked before is decided */
-int lii_pg_pause(lii_pg *q, unsigned ms); /* 0: the queue is being closed */
+void lii_pg_turn_locked(lii_pg *q);       /* runs one commit, or waits for one */
+void lii_pg_flush(lii_pg *q);             /* waits until all earlier requests and changes have been tried */
+int lii_pg_pause(lii_pg *q, unsigned ms); /* sleeps; returns 0 if the queue is being closed */
 void *lii_pg_committer(void *user);
 
 /* ---- held.c */
@@ -696,11 +698,11 @@ li_status lii_pg_take_id(void *self, uint32_t number, const li_id *id, uint64_t 
 uint64_t lii_pg_next_due(void *self, uint32_t number);
 void lii_pg_each(void *self, uint32_t number,
                  int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased), void *user);
-void lii_pg_lease_end_locked(lii_pg *q, lii_pg_event *e); /* its slot is free; it is on no list */
-/* with take.lock; the two arguments below go last */
+void lii_pg_lease_end_locked(lii_pg *q, lii_pg_event *e); /* unlinks e and frees its slot */
+/* Runs a query with the arguments of lii_pg_add_free appended. The caller holds take.lock. */
 li_status lii_pg_ask_free(lii_pg *q, lii_pg_call *call, PGresult **result);
-uint32_t lii_pg_id_of_lane(lii_pg *q, uint32_t number); /* in the database; 0: none */
-/* Two arguments more: leases and hosts whose events are free, beside those that nobody took. */
+uint32_t lii_pg_id_of_lane(lii_pg *q, uint32_t number); /* its ID in the database; 0: none */
+/* Appends two arrays: the leases of lost takes, and the hosts that are gone. Their events count as not leased. */
 void lii_pg_add_free(lii_pg *q, lii_pg_call *call, lii_buf arrays[2]);
 void lii_pg_begin_free(lii_pg *q, lii_buf arrays[2]); /* the same arrays, for several calls */
 void lii_pg_end_free(lii_buf arrays[2]);
@@ -714,7 +716,7 @@ uint64_t lii_pg_oldest_due(void *self, uint32_t number);
 
 /* ---- lease.c */
 li_status lii_pg_slots_reserve_locked(lii_pg *q, size_t n);
-uint64_t lii_pg_lease_begin_locked(lii_pg *q, lii_pg_event *e, uint64_t until_ms); /* there is room for its slot */
+uint64_t lii_pg_lease_begin_locked(lii_pg *q, lii_pg_event *e, uint64_t until_ms); /* needs a reserved slot */
 void lii_pg_lease_fill(const lii_pg_event *e, uint64_t token, li_lease *lease);
 size_t lii_pg_take_expired_locked(lii_pg *q, lii_pg_lane *lane, uint64_t now_ms, uint64_t until_ms, size_t max,
                                   li_lease *leases);
@@ -722,18 +724,18 @@ size_t lii_pg_take_expired_locked(lii_pg *q, lii_pg_lane *lane, uint64_t now_ms,
 /* ---- queue.c */
 li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *number);
 void lii_pg_count_put_locked(lii_pg *q, const lii_pg_request *r);
-void lii_pg_leave_locked(lii_pg *q, const li_event_header *h); /* one event less, in what we count */
+void lii_pg_leave_locked(lii_pg *q, const li_event_header *h); /* subtracts the event from the counts */
 void lii_pg_note(lii_pg *q, int32_t what, const li_id *id, const char *lane, const char *why);
 extern const li_queue_ops lii_pg_queue_ops;
 lii_quarantine lii_pg_quarantine(lii_pg *q); /* quarantine.c */
 
-/* ---- lanes.c; those that ask hold keep.lock */
+/* ---- lanes.c; functions that run a query need keep.lock */
 uint32_t lii_pg_number_of_locked(const lii_pg *q, uint64_t id);
 li_status lii_pg_know_lane_locked(lii_pg *q, uint64_t id, li_slice name);
-int lii_pg_tell_lane(lii_pg *q, uint32_t number); /* 1: the engine did not know it, and does now */
-li_status lii_pg_count(lii_pg *q, li_error *err); /* also finds the lanes that others made */
-void lii_pg_count_beside(lii_pg *q);              /* begins it, or reads it: signs of life do not wait for it */
-void lii_pg_recount(lii_pg *q);                   /* before events are refused; without any lock */
+int lii_pg_tell_lane(lii_pg *q, uint32_t number); /* returns 1 if the lane was new to the engine */
+li_status lii_pg_count(lii_pg *q, li_error *err); /* also finds the lanes that other hosts have created */
+void lii_pg_count_beside(lii_pg *q); /* starts or polls a count on its own connection, so heartbeats go on */
+void lii_pg_recount(lii_pg *q);      /* before events are refused; without any lock */
 /* Parts of a heartbeat: each is a call, and a function that reads its result. */
 void lii_pg_lanes_call(lii_pg *q, lii_pg_call *call); /* the lanes that were created since the last time */
 li_status lii_pg_read_lanes(lii_pg *q, const PGresult *result, li_error *err);
@@ -746,8 +748,8 @@ void lii_pg_read_few_counts(lii_pg *q, const PGresult *result);
 enum { LII_PG_BEATS = 5 }; /* heartbeats in a TTL */
 li_status lii_pg_host_begin(lii_pg *q, li_error *err);
 void lii_pg_host_end(lii_pg *q);
-void lii_pg_beat(lii_pg *q); /* what is due now; by the keeper, or by whom drives the engine */
-li_status lii_pg_lanes_load(lii_pg *q, li_error *err); /* names, and what is in them; asks with keep */
+void lii_pg_beat(lii_pg *q); /* a heartbeat and upkeep, if due; called by the keeper or a driven engine */
+li_status lii_pg_lanes_load(lii_pg *q, li_error *err); /* loads lanes, counts and idempotency keys, on keep */
 li_status lii_pg_ask_keep(lii_pg *q, const lii_pg_call *call, PGresult **result, li_error *err);
 li_status lii_pg_check(void *self, li_error *err);
 const char *lii_pg_keep_text(lii_pg *q, li_slice why);                 /* with keep.lock */
@@ -771,8 +773,8 @@ void lii_pg_reconcile(lii_pg *q);
 
 /* ---- credit.c */
 void lii_pg_borrow(void *self, const char *function, uint64_t reserved, uint64_t timeout_ms);
-void lii_pg_give_back(lii_pg *q);   /* what is not used; by the lender, or by whom drives the engine */
-void lii_pg_lending_end(lii_pg *q); /* no handler runs any more */
+void lii_pg_give_back(lii_pg *q);   /* returns unused credits; called by the lender or a driven engine */
+void lii_pg_lending_end(lii_pg *q); /* returns all credits; no handler may be running */
 void *lii_pg_lender(void *user);
 
 /* ---- follow.c */

@@ -1,5 +1,5 @@
-/* queue.c - the queue's table of functions: what it is asked becomes a request or a change for commit.c, or a question
- * of take.c. */
+/* queue.c - implements li_queue_ops. Writes become requests or changes for commit.c, and reads go to take.c and its
+ * neighbors. */
 #include <stdio.h>
 #include <string.h>
 
@@ -7,7 +7,7 @@
 #include "base/room.h"
 #include "storage/postgres/postgres.h"
 
-enum { MAX_BYTES = 64 << 20 }; /* of one event */
+enum { MAX_BYTES = 64 << 20 }; /* the maximum size of one event */
 
 void lii_pg_note(lii_pg *q, int32_t what, const li_id *id, const char *lane, const char *why)
 {
@@ -66,7 +66,7 @@ static li_status check_room_locked(lii_pg *q, const li_queue_event *events, size
     return lii_room_for(q->host, q->locked.events, q->locked.bytes, n, bytes, err);
 }
 
-/* The request, the events and their bytes in one block. */
+/* Allocates a put request together with copies of its events and their bytes, in one block. */
 static lii_pg_request *copy_events(lii_pg *q, const li_queue_event *events, size_t n, uint64_t bytes)
 {
     lii_pg_request *r = lii_alloc(&q->allocator, sizeof *r + n * sizeof *events + bytes);
@@ -558,7 +558,7 @@ static void queue_flush(void *self)
     lii_pg_flush(self);
 }
 
-/* What was taken and not ended waits again, for any host. */
+/* Returns all events that this host still has leased to the queue, where any host can take them. */
 static void give_back(lii_pg *q)
 {
     lii_pg_event *e;

@@ -1,4 +1,4 @@
-/* schema.c - every statement that is sent to the tables. In all of these texts @ stands for the schema. */
+/* schema.c - the SQL statements on the tables that tables.c creates. In their texts, @ stands for the schema's name. */
 #include <stdio.h>
 #include <string.h>
 
@@ -6,12 +6,14 @@
 
 #define EVENT_COLUMNS "key, id, accepted, due, (starts - is_entered::int)::bigint, failures::bigint, throttles::bigint, lost::bigint, outcome::bigint, sum, " \
                       "payload, coalesce(tail, ''), CASE outcome WHEN 0 THEN '' ELSE coalesce(record, '') END, is_entered::int::bigint"
-/* Of version 1: a newer one may have more. */
+/* The columns of `event` in version 1 of the schema. A newer version may have more. */
 #define ALL_COLUMNS "key, due, accepted, lease, lane, throttles, id, sum, starts, failures, lost, outcome, is_entered, payload, tail, record"
-/* Ask who is gone, never who is alive: a row that changed meanwhile is looked at again with the list that we had. */
+/* This tests for hosts that are gone, never for hosts that are alive. PostgreSQL rechecks a concurrently updated row
+ * against the same list, and a list of living hosts would lack one that has just started. */
 #define IS_FREE(lost, gone) "(lease = 0 OR lease = ANY(" lost "::bigint[]) OR lease >> 40 = ANY(" gone "::bigint[]))"
 
-/* What the planner knows of a queue is always wrong: rows are found by key or along event_due, whatever it believes. */
+/* The planner's statistics of a queue are always out of date, so these settings force lookups by key or along
+ * event_due. */
 #define PLANS "set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), " \
               "set_config('enable_mergejoin', 'off', true), set_config('jit', 'off', true), " \
               "set_config('plan_cache_mode', 'force_generic_plan', true)"
@@ -21,7 +23,8 @@
 #define LOCK_WAIT "set_config('lock_timeout', '10s', true)"
 #define COMMIT_LOCK_WAIT "set_config('lock_timeout', '2s', true)"
 
-/* Whose transaction keeps ended events from being cleaned away; a role without pg_monitor does not see since when. */
+/* Finds the session with the oldest snapshot, which keeps VACUUM from removing finished events. A role without
+ * pg_monitor cannot see when that transaction began. */
 #define OLDEST_SNAPSHOT "FROM pg_stat_activity WHERE backend_xmin IS NOT NULL AND pid <> pg_backend_pid() " \
                         "AND coalesce(datname = current_database(), true) ORDER BY age(backend_xmin) DESC, xact_start LIMIT 1"
 
@@ -78,7 +81,7 @@ static const char *const texts[LII_PG_N_SQL] = {
         "('tcp_keepalives_interval', '5'), ('tcp_keepalives_count', '3'), ('tcp_user_timeout', '20000')) AS v (name, ours) "
         "USING (name) WHERE pg_backend_pid() = $1::int AND source <> 'client'",
     [LII_PG_OPTIONS] = "SELECT " PLANS ", " LOCK_WAIT,
-    /* a lease that is lost repeats an event, no more: it need not wait for the disk */
+    /* Commits without waiting for the disk. Losing a lease in a crash only makes an event run again. */
     [LII_PG_QUICKLY] = "SELECT " PLANS ", " LOCK_WAIT ", set_config('synchronous_commit', 'off', true)",
     /* Of two copies of a batch one finds its number taken, divides by zero and changes nothing. So does a
      * batch that arrives outside the times $3 and $4, because its host is wrong about our clock. */
@@ -86,21 +89,23 @@ static const char *const texts[LII_PG_N_SQL] = {
         "WITH b AS (UPDATE @.batch SET number = $2::bigint, at = now() WHERE id = $1::bigint AND number = $2::bigint - 1 "
         "AND " NOW_MS " BETWEEN $3::bigint AND $4::bigint RETURNING 1) "
         "SELECT 1 / count(*), " PLANS ", " COMMIT_LOCK_WAIT " FROM b",
-    /* It waits for a commit that is under way; and when it is safe itself, so is what was there before. */
+    /* This is an UPDATE so that it waits for a commit that is still in progress. Once it is durable itself, so are all
+     * commits before it. */
     [LII_PG_LOOK_UP] = "UPDATE @.batch SET looked_up = looked_up + 1 WHERE id = $1::bigint RETURNING number",
     /* For the following statements of the transaction. The second restores the timeout of a commit. */
     [LII_PG_LOCK_TIMEOUT] = "SELECT set_config('lock_timeout', $1::bigint::text, true)",
     [LII_PG_USUAL_TIMEOUT] = "SELECT " COMMIT_LOCK_WAIT,
     [LII_PG_NEW_BATCH] = "INSERT INTO @.batch DEFAULT VALUES RETURNING id::bigint",
-    /* Unnested in FROM, the arrays would be copied row by row first. Those of an event that was never tried, and of
-     * tails, may be NULL. */
+    /* unnest is in the select list, because in FROM it would first copy the arrays row by row. The arrays of counters
+     * ($5 to $7) may be NULL if no event was tried yet, and that of tails ($10) if no event has one. */
     [LII_PG_PUT] =
         "INSERT INTO @.event (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail) "
         "SELECT lane, id, accepted, due, coalesce(starts, 0), coalesce(failures, 0), coalesce(throttles, 0), sum, payload, tail "
         "FROM (SELECT unnest($1::bigint[]) AS lane, unnest($2::uuid[]) AS id, unnest($3::bigint[]) AS accepted, unnest($4::bigint[]) AS due, "
         "unnest($5::bigint[]) AS starts, unnest($6::bigint[]) AS failures, unnest($7::bigint[]) AS throttles, "
         "unnest($8::bigint[]) AS sum, unnest($9::bytea[]) AS payload, unnest($10::bytea[]) AS tail) AS e",
-    /* An event whose key another host has accepted is not put a second time. $12: older keys are over. */
+    /* Skips an event whose idempotency key has already been accepted, by any host. Keys from before $12 have
+     * expired. */
     [LII_PG_PUT_KEYED] =
         "WITH e AS MATERIALIZED (SELECT * FROM unnest($1::bigint[], $2::uuid[], $3::bigint[], $4::bigint[], $5::bigint[], "
         "$6::bigint[], $7::bigint[], $8::bigint[], $9::bytea[], $10::bytea[], $11::bytea[]) WITH ORDINALITY AS e (lane, id, accepted, due, "
@@ -160,8 +165,8 @@ static const char *const texts[LII_PG_N_SQL] = {
         "SELECT key, (extract(epoch FROM at) * 1000)::bigint, (SELECT name FROM @.lane l WHERE l.id = a.lane), id, accepted, due, "
         "failures::bigint, sum::bigint, payload, tail FROM @.aside a WHERE key > $1::bigint ORDER BY key LIMIT $2::bigint",
     [LII_PG_REMOVE_ASIDE] = "DELETE FROM @.aside WHERE key = ANY($1::bigint[])",
-    /* The last change of a row counts. $4 has 1 where other hosts need not know, $5 who owns the row; $6 is who
-     * asks. */
+    /* The last change of each row wins. $4 is 1 for a change that other hosts need not notice, $5 is the row's owner,
+     * and $6 is the writer. */
     [LII_PG_SETTINGS] =
         "WITH c AS MATERIALIZED (SELECT DISTINCT ON (tab, key) * FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::bigint[], "
         "$5::bigint[]) WITH ORDINALITY AS c (tab, key, value, is_quiet, owner, n) ORDER BY tab, key, n DESC), "
@@ -172,8 +177,9 @@ static const char *const texts[LII_PG_N_SQL] = {
         "CASE is_quiet WHEN 1 THEN 0 ELSE (SELECT changed FROM m) END, $6::bigint FROM c WHERE value IS NOT NULL OR is_quiet = 0 "
         "ON CONFLICT (tab, key, owner) DO UPDATE SET value = excluded.value, changed = excluded.changed, "
         "changed_by = excluded.changed_by WHERE s.value IS DISTINCT FROM excluded.value",
-    /* Histories of durable executions: of two hosts that have the same next row the first goes on, and of the other's
-     * request ($4) nothing is written. $5 has 1 for the row that decides. All hosts take those first, in one order. */
+    /* Appends to the histories of durable executions. If two hosts insert the same next row, the first one wins, and
+     * nothing of the other's request is written. $4 numbers the requests, and $5 is 1 for the row that decides. All
+     * hosts insert those rows first and in the same order, which avoids deadlocks. */
     [LII_PG_APPEND] =
         "WITH c AS MATERIALIZED (SELECT * FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::bigint[], $5::bigint[]) "
         "AS c (tab, key, value, request, is_first)), "
@@ -183,7 +189,7 @@ static const char *const texts[LII_PG_N_SQL] = {
         "FROM c JOIN c AS f ON f.request = c.request AND f.is_first = 1 JOIN w ON w.tab = f.tab AND w.key = f.key "
         "WHERE c.is_first = 0 ORDER BY c.tab, c.key "
         "ON CONFLICT (tab, key, owner) DO UPDATE SET value = excluded.value, changed_by = excluded.changed_by",
-    /* The requests that were first: asked again when no answer came. */
+    /* Lists the requests whose append has won. It is also used after the response to a commit was lost. */
     [LII_PG_APPENDED] =
         "SELECT c.request FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::bigint[], $5::bigint[]) "
         "AS c (tab, key, value, request, is_first), LATERAL (SELECT value, changed_by FROM @.setting WHERE tab = c.tab AND key = c.key "
@@ -192,7 +198,8 @@ static const char *const texts[LII_PG_N_SQL] = {
         "SELECT changed, EXISTS (SELECT FROM @.setting WHERE changed > $1::bigint AND changed_by <> $2::bigint)::int::bigint FROM @.meta",
     [LII_PG_FORGET_CHANGES] =
         "DELETE FROM @.setting WHERE value IS NULL AND changed > 0 AND changed < (SELECT changed - 10000 FROM @.meta)",
-    /* What a host that is gone had in memory goes to one that starts: one owner's, since two may have the same keys. */
+    /* A starting host takes over the rows that a dead host kept in memory. It takes those of one owner only, because
+     * two owners may have the same keys. */
     [LII_PG_INHERIT] =
         "UPDATE @.setting SET owner = $1::bigint WHERE owner = (SELECT s.owner FROM @.setting s JOIN @.batch b ON b.id = s.owner "
         "JOIN @.host h ON h.id = b.host WHERE s.owner > 0 AND h.is_gone LIMIT 1)",
@@ -269,7 +276,7 @@ static const char *const texts[LII_PG_N_SQL] = {
         "SELECT value FROM @.setting WHERE tab = $1::bytea AND key = $2::bytea AND owner IN (0, $3::bigint) AND value IS NOT NULL",
     [LII_PG_ROWS] =
         "SELECT key, value FROM @.setting WHERE tab = $1::bytea AND owner IN (0, $2::bigint) AND value IS NOT NULL ORDER BY key",
-    /* Whether a host lives, by its row of batches. */
+    /* Whether the host with this row in the table `batch` is alive. */
     [LII_PG_LIVES] = "SELECT 1 FROM @.batch b JOIN @.host h ON h.id = b.host WHERE b.id = $1::bigint AND NOT h.is_gone",
     [LII_PG_HOST] =
         "INSERT INTO @.host (name, place, version) VALUES (convert_from($1::bytea, 'UTF8'), convert_from($2::bytea, 'UTF8'), $3::bigint) "
@@ -320,7 +327,8 @@ static const char *const texts[LII_PG_N_SQL] = {
         "SELECT l.id::bigint, l.name FROM (SELECT lane FROM few UNION SELECT u.id FROM used u, "
         "LATERAL (SELECT FROM @.event WHERE lane = u.id AND " IS_DUE " ORDER BY due DESC LIMIT 1) AS e) AS d, "
         "LATERAL (SELECT id, name FROM @.lane WHERE id = d.lane OFFSET 0) AS l ORDER BY 1",
-    /* One host at a time: it walks over the whole table. */
+    /* Deletes the hosts that have been gone for an hour. The advisory lock lets only one host do this at a time,
+     * because it scans all events. */
     [LII_PG_FORGET_HOSTS] =
         "WITH old AS MATERIALIZED (SELECT id FROM @.host WHERE is_gone AND ended < now() - interval '1 hour' "
         "AND pg_try_advisory_xact_lock(1279347017, 1)), "
@@ -328,9 +336,9 @@ static const char *const texts[LII_PG_N_SQL] = {
         "e AS (UPDATE @.event SET lease = 0 WHERE EXISTS (SELECT FROM old) AND lease >> 40 IN (SELECT id FROM old)) "
         "DELETE FROM @.host WHERE id IN (SELECT id FROM old) AND NOT EXISTS (SELECT FROM @.setting s JOIN @.batch b ON b.id = s.owner "
         "WHERE s.owner > 0 AND b.host IN (SELECT id FROM old))",
-    /* A row for each unit of a function's reserved concurrency. host 0: it is free; so is one whose host has been gone
-     * for as long as a handler may run. $1 function, $2 how many there are, $3 who asks, $4 its longest time-out, $5
-     * for how many. */
+    /* There is one row for each unit of a function's reserved concurrency. A row is free if its host is 0, or has been
+     * gone for as long as a handler may run. $1 is the function, $2 its reserved concurrency, $3 the borrowing host, $4
+     * the function's longest timeout, and $5 the number of credits wanted. */
     [LII_PG_CREDITS] =
         "INSERT INTO @.credit (function, number) SELECT $1::bytea, n FROM generate_series(1, $2::bigint) AS n ON CONFLICT DO NOTHING",
     [LII_PG_BORROW] =
@@ -340,7 +348,7 @@ static const char *const texts[LII_PG_N_SQL] = {
         "ORDER BY number LIMIT $5::bigint FOR UPDATE OF c SKIP LOCKED)) RETURNING number::bigint",
     [LII_PG_WANT] =
         "UPDATE @.credit SET wanted = clock_timestamp(), wanted_by = $2::bigint WHERE function = $1::bytea AND number = 1",
-    /* Keep $3 of them, and learn whether others wait. */
+    /* Returns all but $3 of the host's credits. The result says whether another host is waiting for one. */
     [LII_PG_GIVE_BACK] =
         "WITH g AS (UPDATE @.credit SET host = 0 WHERE function = $1::bytea AND number = ANY(ARRAY(SELECT number FROM @.credit "
         "WHERE function = $1::bytea AND host = $2::bigint ORDER BY number OFFSET $3::bigint FOR UPDATE))) "

@@ -1,4 +1,5 @@
-/* store.c - settings in the same database: rows are read when they are asked for, and written by the next commit. */
+/* store.c - implements li_store_ops: the settings, in the same database as the queue. Rows are read on demand, and
+ * written by the next commit. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,7 +30,7 @@ static li_status ask(lii_pg *q, const lii_pg_call *call, PGresult **result)
 
     pthread_mutex_lock(&q->take.lock);
     status = lii_pg_ask(q, &q->take, call, 1, result, NULL);
-    if (status == LI_E_UNKNOWN) /* a question may be asked again */
+    if (status == LI_E_UNKNOWN) /* a read is safe to retry */
         status = lii_pg_ask(q, &q->take, call, 1, result, NULL);
     pthread_mutex_unlock(&q->take.lock);
     if (status == LI_E_UNKNOWN)
@@ -119,7 +120,7 @@ static lii_pg_request *request_new(lii_pg *q, const li_store_change *changes, si
     r->n = n;
     while (r->first < n && changes[r->first].reserved != LII_ROW_IS_NEW)
         r->first++;
-    r->status = LI_E_UNKNOWN; /* unless somebody learns more */
+    r->status = LI_E_UNKNOWN; /* until a commit has a result */
     for (i = 0; i < n; i++)
         r->bytes += changes[i].key.len + changes[i].value.len + 1;
     r->done = done;
@@ -158,7 +159,7 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
     r->guard = guard;
     pthread_mutex_lock(&q->lock);
     lii_pg_ask_locked(q, r);
-    while (!w.is_done) /* not left to the committer: it may be in a callback that waits for what we hold */
+    while (!w.is_done) /* commit here: the committer may be in a callback that waits for a lock of ours */
         lii_pg_turn_locked(q);
     pthread_mutex_unlock(&q->lock);
     if (w.status == LI_OK)
@@ -175,7 +176,8 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
                     li_strerror(w.status));
 }
 
-/* The committer writes it, or the flush of our queue. Without a queue that the same engine has, nobody would. */
+/* The committer thread writes the changes, or a flush of the queue does. If the engine does not use our queue, neither
+ * happens, so this function flushes. */
 static li_status store_submit(void *self, const li_store_change *changes, size_t n, li_store_done done, void *user)
 {
     lii_pg *q = self;

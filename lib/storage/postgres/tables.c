@@ -1,5 +1,5 @@
-/* tables.c - the tables: made, brought up to date, or refused because they are not ours. In all of these texts @ stands
- * for the schema. */
+/* tables.c - creates and upgrades the tables, and refuses tables that are not lambdainvoke's. In the SQL texts, @
+ * stands for the schema's name. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -377,15 +377,15 @@ static const char failed_index[] =
 
 #define CREATE_SCHEMA "CREATE SCHEMA IF NOT EXISTS @;\n"
 
-/* What each version added. Hosts of the version before go on meanwhile, and may start afterwards: what is added has a
- * default, nothing is taken away, and a later version locks one table alone, or it could wait for a host that waits for
- * it. An administrator may run all of it again.
+/* The SQL that each version of the schema adds. Hosts of the previous version keep running during an upgrade, and may
+ * start after it. Therefore a new column has a default, and nothing is removed. A later version locks only one table,
+ * or it could deadlock with a host. An administrator may safely run all of it again.
  *
- * No index names what a lease changes: taking an event leaves the indexes alone (HOT), as long as its page has room for
- * each row a second time.
- * event.sum is over what was accepted; NULL: the event was made by submit(). A setting that was removed stays as a row
- * without a value, so that other hosts learn of it. Messages of local queues, and what is remembered of ended events,
- * have an owner: the host (by its row in batch) in whose memory they are. */
+ * No index covers a column that a lease changes. Taking an event is thus a HOT update, as long as its page has room for
+ * a second version of each row.
+ * event.sum is the checksum of the event as it was accepted, or NULL if submit() created it. A removed setting stays as
+ * a row without a value, so that other hosts notice the removal. The rows of local queues' messages and of finished
+ * events' outcomes have an owner: the host that keeps them in memory, identified by its row in `batch`. */
 static const struct {
     int version;
     const char *sql;
@@ -420,7 +420,7 @@ static const struct {
       "CREATE OR REPLACE VIEW @.cluster AS SELECT name, place, started, (SELECT count(*) FROM @.event e WHERE e.lease >> 40 = h.id) AS running\n"
       "    FROM @.host h WHERE NOT is_gone ORDER BY id;\n" },
     { 1, submit },
-    /* an older library may use newer tables as long as its version is not below oldest */
+    /* an older library may use newer tables if its schema version is at least meta.oldest */
     { 2, "ALTER TABLE @.meta ADD COLUMN IF NOT EXISTS oldest integer NOT NULL DEFAULT 1;\n"
          "UPDATE @.meta SET version = 2 WHERE version < 2;\n" },
     { 2, partial_index },
@@ -497,7 +497,7 @@ static li_status wrong_tables(const lii_pg *q, const PGresult *result, li_error 
                     state ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) : "no response");
 }
 
-/* *version: of the tables; 0: there are none. *oldest: the lowest version of a library that may use them. */
+/* Reads the tables' version (0: there are none), and the oldest version of a library that may use them. */
 static li_status look(lii_pg *q, int *version, int *oldest, li_error *err)
 {
     static const char *const questions[] = {

@@ -71,7 +71,7 @@ static int by_due(const void *a, const void *b)
     return x->key < y->key ? -1 : x->key > y->key;
 }
 
-/* A row that somebody changed or cut: it moves aside, and counts as dropped. */
+/* Quarantines an event whose checksum does not match. Its row moves to the table `aside`, and it counts as dropped. */
 static void set_aside(lii_pg *q, lii_pg_event *e)
 {
     li_id id = e->header.id;
@@ -163,7 +163,7 @@ void lii_pg_lose_take(lii_pg *q, uint64_t lease, li_status status)
         return;
     pthread_mutex_lock(&q->lock);
     if (q->locked.n_lost_takes == LII_PG_LOST_TAKES)
-        q->locked.id = 0; /* so many: this host gives itself up, and all that it has with it */
+        q->locked.id = 0; /* too many: give up this host's number, and with it all its leases */
     else
         q->locked.lost_takes[q->locked.n_lost_takes++] = lease;
     pthread_mutex_unlock(&q->lock);
@@ -186,8 +186,7 @@ li_status lii_pg_lease_all_locked(lii_pg *q, lii_pg_event **events, size_t n, ui
 
 /* ---- one of them, and what waits */
 
-/* Ask one thing, with the rows that are free as its last arguments. The connection is the caller's until he unlocks
- * it. */
+/* Runs one query, with the arguments of lii_pg_add_free appended. The caller holds take.lock, and clears *result. */
 li_status lii_pg_ask_free(lii_pg *q, lii_pg_call *call, PGresult **result)
 {
     lii_pg_call calls[2];

@@ -1,7 +1,7 @@
 /* upkeep.c - follows upgrades of the schema, deletes old rows and vacuums. keeper.c calls it after a heartbeat. */
 #include "storage/postgres/keeper.h"
 
-enum { VACUUM_MOVES = 100000 }; /* of events, by this host */
+enum { VACUUM_MOVES = 100000 }; /* vacuum after this host has added or removed so many events */
 
 /* Locks out the releases that would damage today's rows, as soon as none of their hosts is alive (tables.c). */
 void lii_pg_raise_oldest(lii_pg *q)
@@ -34,8 +34,8 @@ void lii_pg_refresh_version(lii_pg *q)
         lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL, "the tables have been upgraded");
 }
 
-/* Autovacuum looks once a minute, when a million rows may have ended. This is sent, and looked after in the next
- * rounds. */
+/* Vacuums the table `event`, because autovacuum checks only once a minute, in which a million events may finish. It
+ * does not wait for the VACUUM: later calls collect the result. */
 void lii_pg_vacuum(lii_pg *q)
 {
     uint64_t moves;
