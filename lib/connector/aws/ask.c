@@ -1,4 +1,5 @@
-/* ask.c - one request whose caller waits for its answer: for what has to be there before anything reads from it. */
+/* ask.c - sends one request and waits for its response. It implements li_part.ask, which sets up a resource before a
+ * source reads from it. */
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -25,7 +26,8 @@ static void done(lii_aws_request *r)
     pthread_mutex_unlock(&w->lock);
 }
 
-/* Its own end comes first, unless there is no thread for it. */
+/* The request normally ends first, by its own timeout. END_S only matters if the client's thread could not be
+ * started. */
 static void wait_for(waiting *w)
 {
     struct timespec end;

@@ -73,17 +73,17 @@ typedef struct lii_aws_connection {
     lii_aws_endpoint *first;
 } lii_aws_connection;
 
-/* A request of its owner, used again and again, by one call at a time. Zeroed and begun once, ended when none is under
- * way. */
+/* An HTTP request. Its owner reuses it for one call at a time. Initialize it once with lii_aws_request_begin, and call
+ * lii_aws_request_end when no call is in flight. */
 typedef struct lii_aws_request {
-    struct lii_aws_request *next, **link; /* the client's */
+    struct lii_aws_request *next, **link; /* links in the client's lists */
     const lii_aws_endpoint *endpoint;
     void *easy, *headers;           /* libcurl's */
-    const char *action;             /* "AmazonSQS.ReceiveMessage"; NULL: none, path says it */
+    const char *action;             /* such as "AmazonSQS.ReceiveMessage"; NULL if the path selects the operation */
     const char *operation;          /* its name in messages if action is NULL */
-    const char *type;               /* of the content */
+    const char *type;               /* the Content-Type */
     const char *method;             /* NULL: POST */
-    const char *path;               /* NULL: / */
+    const char *path;               /* NULL: "/" */
     const char *url;                /* NULL: the endpoint's, with path */
     const char *header;             /* one more header line; may be NULL */
     int32_t signing;                /* LII_AWS_SIGNED, … */
@@ -94,14 +94,14 @@ typedef struct lii_aws_request {
     char hidden[17];                /* how its token begins; an error message is cut off there */
     char region[LII_AWS_REGION];
     lii_buf body, answer;
-    _Atomic uint64_t due_ms; /* client's clock */
+    _Atomic uint64_t due_ms; /* when to send it, by lii_aws_now_ms */
     uint32_t timeout_ms;
-    int32_t is_cancelled;          /* client's lock */
-    int32_t is_poll;               /* the server may take its time, for which the end of the client does not wait */
-    li_status status;              /* what came of it */
-    int32_t http;                  /* the status of an error response, otherwise 0 */
-    char code[LII_AWS_CODE];       /* of the service's error: "QueueDoesNotExist"; "": none */
-    char message[LII_AWS_MESSAGE]; /* of the service's error, or libcurl's */
+    int32_t is_cancelled;               /* guarded by the client's lock */
+    int32_t is_poll;                    /* it may take long, so lii_aws_stop cancels it instead of waiting */
+    li_status status;                   /* the result of the call */
+    int32_t http;                       /* the status of an error response, otherwise 0 */
+    char code[LII_AWS_CODE];            /* the service's error code, such as "QueueDoesNotExist", or empty */
+    char message[LII_AWS_MESSAGE];      /* of the service's error, or libcurl's */
     char bucket_region[LII_AWS_REGION]; /* the region that an error response of S3 names, or empty */
     /* These run on the client's thread. prepare may be NULL; 0: there is nothing to send any more, and done is called
      * with LI_E_CANCELLED. */
@@ -112,7 +112,7 @@ typedef struct lii_aws_request {
     void *user;
 } lii_aws_request;
 
-/* Queues that are read now, a list of lii_sqs_source by next_open. The lock is taken before theirs. */
+/* The open SQS sources, linked by next_open. Take this lock before the lock of a source. */
 typedef struct lii_aws_readers {
     pthread_mutex_t lock;
     struct lii_sqs_source *first;
@@ -127,10 +127,10 @@ li_status lii_aws_configure(lii_aws *client, const char *ca_file, int has_proxy,
 void lii_aws_use_keys(lii_aws *client, lii_aws_keys *keys); /* before any request that needs them; keys may be NULL */
 int lii_aws_start(lii_aws *client);                         /* returns 1 if the thread is running */
 void lii_aws_wake(lii_aws *client);
-void lii_aws_stop(lii_aws *client); /* waits for what is under way, but not for long */
-void lii_aws_free(lii_aws *client); /* after stop */
+void lii_aws_stop(lii_aws *client); /* waits up to 5 seconds for requests in flight, then cancels them */
+void lii_aws_free(lii_aws *client); /* call lii_aws_stop first */
 const li_allocator *lii_aws_allocator(const lii_aws *client);
-uint64_t lii_aws_now_ms(void);  /* the client's clock: never goes back */
+uint64_t lii_aws_now_ms(void);  /* the client's clock, which is monotonic */
 uint64_t lii_aws_real_ms(void); /* Unix time, as the services have it */
 void lii_aws_sleep(pthread_cond_t *news, pthread_mutex_t *lock, uint64_t until_real_ms);
 /* Waits briefly for news. Returns 0 at once if the time is over, or if the endpoint's requests are waiting for
@@ -138,10 +138,11 @@ void lii_aws_sleep(pthread_cond_t *news, pthread_mutex_t *lock, uint64_t until_r
 int lii_aws_wait(const lii_aws_endpoint *endpoint, pthread_cond_t *news, pthread_mutex_t *lock, uint64_t end_real_ms);
 void lii_aws_request_begin(lii_aws_request *request, const lii_aws_endpoint *endpoint, const char *region);
 void lii_aws_request_end(lii_aws_request *request);
-/* done is called once, on the client's thread. Any thread, with any lock of a source. */
+/* Sends the request after delay_ms. Its done is called once, on the client's thread. Any thread may call this, also
+ * while it holds the lock of a source. */
 void lii_aws_send(lii_aws_request *request, uint64_t delay_ms);
 void lii_aws_hasten(lii_aws_request *request, uint64_t due_ms); /* moves a delayed request forward, never back */
-void lii_aws_cancel(lii_aws_request *request); /* its connection is closed; done is called all the same */
+void lii_aws_cancel(lii_aws_request *request);                  /* closes its connection; done is still called */
 
 /* ---- transfer.c */
 /* Returns a CURLcode. keys is NULL for a request that is not signed. */
@@ -172,11 +173,12 @@ int lii_aws_is_endpoint_url(li_slice url);
 void lii_aws_queue_url(const lii_aws_request *request, const lii_arn *arn, lii_buf *out);
 li_status lii_aws_endpoint_add(lii_aws *client, lii_aws_endpoint **endpoints, const li_endpoint *endpoint,
                                li_error *err);
-/* the closest; NULL: none was named */
+/* Returns the endpoint with the longest target that matches the ARN, or NULL if none applies. */
 const lii_aws_endpoint *lii_aws_endpoint_of(const lii_aws_endpoint *endpoints, const char *arn);
 void lii_aws_endpoints_free(lii_aws_endpoint *endpoints);
 
-/* An ARN in pieces, which stand in it: arn:partition:service:region:account:resource. 0, or -1: it is none. */
+/* Splits arn:partition:service:region:account:resource into slices that point into text. Returns 0, or -1 if text is
+ * not an ARN. */
 int lii_aws_arn_read(const char *text, size_t len, lii_arn *arn);
 
 /* ---- part.c: a connection that is not added to the engine. Freeing it waits briefly for its requests. */

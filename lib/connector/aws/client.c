@@ -1,4 +1,5 @@
-/* client.c - all requests of an engine on one thread, by libcurl's multi interface, which also signs them. */
+/* client.c - runs all AWS requests of an engine on one thread, with libcurl's multi interface. libcurl also signs most
+ * of them. */
 #include <curl/curl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,11 +18,11 @@ struct lii_aws {
     lii_aws_keys *keys; /* NULL: none are renewed */
     CURLM *multi;
     pthread_t thread;
-    pthread_mutex_t lock; /* for what follows */
+    pthread_mutex_t lock; /* guards the members from posted to is_ending */
     lii_aws_request *posted, **last;
     int has_thread, has_cancelled, is_ending;
-    lii_aws_request *waiting, *running; /* the thread's own, as all below */
-    CURL *idle[16];                     /* handles without a request */
+    lii_aws_request *waiting, *running; /* only the client's thread uses these and the following members */
+    CURL *idle[16];                     /* easy handles that can be reused */
     size_t n_idle;
     uint64_t timed_out_ns;  /* when a request last timed out; 0: none has */
     li_aws_credentials key; /* the last one that was taken from keys */
@@ -265,7 +266,7 @@ static void cancel_in(lii_aws *c, lii_aws_request *list)
     }
 }
 
-/* What was posted is due now or waits. 1: the client is to end. */
+/* Moves newly posted requests to the waiting list, and applies cancellations. Returns 1 if the client is stopping. */
 static int take_posted(lii_aws *c)
 {
     lii_aws_request *r, *next;
@@ -350,7 +351,7 @@ static void cancel_polls(lii_aws_request *r)
             lii_aws_cancel(r);
 }
 
-/* At the end, what is under way has a while; then it is given up. */
+/* The client's thread. When the client stops, polls are cancelled at once, and other requests after END_MS. */
 static void *client_main(void *argument)
 {
     lii_aws *c = argument;

@@ -29,7 +29,7 @@ struct lii_aws_keys {
         uint64_t generation;         /* of current; 0: there is none */
         int is_awaited;              /* requests wait for the next fetch */
         uint64_t due_ms, fetched_ms; /* Unix time of the next and the last fetch */
-        uint32_t n_failures;         /* in a row */
+        uint32_t n_failures;         /* consecutive failed fetches */
         char why[LII_AWS_MESSAGE];
         char file[LII_PATH_SIZE];
         lii_file_info stamp;

@@ -14,7 +14,7 @@ enum { LII_AWS_ORIGIN = 300 };
 /* The state of the fetching thread, which providers get. */
 typedef struct lii_aws_fetch {
     lii_aws *client;
-    const char *region; /* the engine's */
+    const char *region; /* the engine's region */
     li_aws_credentials result;
     char origin[LII_AWS_ORIGIN]; /* where the result comes from, for messages: "the container's credential endpoint" */
     char why[LII_AWS_MESSAGE];   /* after a failure */
@@ -53,7 +53,7 @@ int lii_aws_fetch_fail(lii_aws_fetch *fetch, const char *format, ...) __attribut
 int lii_aws_fetch_set(lii_aws_fetch *fetch, li_slice key, li_slice secret, li_slice token, li_slice expiration);
 int lii_aws_fetch_set_json(lii_aws_fetch *fetch, const lii_buf *json, const char *token_member);
 void lii_aws_fetch_watch(lii_aws_fetch *fetch, const char *path);
-void lii_aws_fetch_signal(lii_aws_fetch *fetch); /* any thread */
+void lii_aws_fetch_signal(lii_aws_fetch *fetch); /* may be called from any thread */
 /* for the signal; 0: the time is over, or the engine is being freed */
 int lii_aws_fetch_wait(lii_aws_fetch *fetch, uint64_t timeout_ms);
 

@@ -16,7 +16,7 @@
 
 enum { CAPS = LI_DESTINATION_DURABLE | LII_DESTINATION_REMOTE };
 
-/* One record on its way. */
+/* The delivery of one record to a destination. */
 typedef struct delivery {
     lii_aws_request request;
     li_destination_done done;
@@ -168,7 +168,7 @@ static void write_queue(const li_record *record, const lii_arn *arn, delivery *d
     lii_buf_fini(&url);
 }
 
-/* A form: NAME=VALUE, joined by &. */
+/* Appends NAME=VALUE to a URL-encoded form. */
 static void add_field(lii_buf *out, const char *name, li_slice value)
 {
     if (out->len > 0)
@@ -281,7 +281,7 @@ static void write_stream(const li_record *record, const lii_arn *arn, delivery *
     lii_buf_add_z(w.out, "\"}");
 }
 
-/* The same record has the same key when it is sent again. */
+/* The object's key depends only on the record, so a retry overwrites the object instead of adding a second one. */
 static void write_object(const li_record *record, const lii_arn *arn, delivery *d)
 {
     char id[LI_ID_TEXT_SIZE];

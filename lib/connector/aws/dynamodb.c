@@ -1,4 +1,5 @@
-/* dynamodb.c - the same for the stream of a table (ESM-110..113, 280, 281). */
+/* dynamodb.c - the parts of a shard source (stream.h) that are specific to DynamoDB Streams: the requests, and the
+ * format of records in events (ESM-110..113, 280, 281). */
 #include "connector/aws/stream.h"
 #include "base/ascii.h"
 
@@ -62,7 +63,7 @@ static void ask_iterator(const lii_aws_shard *shard, lii_buf *body)
     lii_json_close(&w, '}');
 }
 
-/* The change as it was sent, but for its time, which has whole seconds (ESM-111). */
+/* Copies the record's "dynamodb" object, with ApproximateCreationDateTime rounded down to whole seconds (ESM-111). */
 static void write_change(lii_buf *out, lii_json_value change, uint64_t time_ms)
 {
     lii_json_value name, value;
@@ -84,8 +85,8 @@ static void write_change(lii_buf *out, lii_json_value change, uint64_t time_ms)
     lii_buf_add_byte(out, '}');
 }
 
-/* Who has deleted an item whose time was over: {"PrincipalId":…,"Type":…} there, and with small letters in the
- * event. */
+/* Writes the userIdentity of a TTL deletion. The service sends {"PrincipalId":…,"Type":…}, but in the event these names
+ * begin with a lowercase letter. */
 static void write_identity(lii_buf *out, lii_json_value identity)
 {
     lii_json_value name, value;

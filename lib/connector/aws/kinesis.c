@@ -1,4 +1,5 @@
-/* kinesis.c - what Kinesis calls the pieces of a stream, and its records as events have them (ESM-100..109, 270). */
+/* kinesis.c - the parts of a shard source (stream.h) that are specific to Kinesis: the requests, and the format of
+ * records in events (ESM-100..109, 270). */
 #include "connector/aws/stream.h"
 
 #include <stdio.h>
@@ -91,7 +92,8 @@ static void ask_iterator(const lii_aws_shard *shard, lii_buf *body)
     lii_json_close(&w, '}');
 }
 
-/* Texts that stand behind a record, for filters and for those who ask: places in the buffer. */
+/* Appends an unescaped string after the record's JSON, for filters and other readers of its fields. The result's ptr is
+ * an offset in out, because the buffer may still move. */
 static li_slice add_text(lii_buf *out, lii_json_value text)
 {
     li_slice s = { (const char *)(uintptr_t)out->len, 0 };
@@ -149,7 +151,8 @@ static li_status write_record(const lii_shard_source *s, const lii_aws_shard *sh
     return LI_OK;
 }
 
-/* The members of "kinesis" without the data, and those of the record beside it, in one object (ESM-223). */
+/* Writes the record as filters see it: one object with the members of "kinesis", except "data", and the record's other
+ * members (ESM-223). */
 static li_status view(void *self, const li_item *item, const li_writer *out, li_slice data[2])
 {
     static const char open[] = "{\"kinesis\":";

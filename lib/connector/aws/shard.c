@@ -1,5 +1,5 @@
-/* shard.c - the records of a shard: an iterator, then page after page, as long as somebody wants them (ESM-102, 109,
- * 271..273). */
+/* shard.c - reads the records of a shard. It gets a shard iterator, and then calls GetRecords for as long as the
+ * mapping wants more (ESM-102, 109, 271..273). */
 #include "base/backoff.h"
 #include "base/private.h"
 #include "connector/aws/stream.h"
@@ -402,7 +402,8 @@ static void answered(lii_aws_request *r)
         /* a later LATEST would skip what arrives meanwhile, so a retry starts at the time in position */
         shard->is_latest = 0;
         if (r->status == LI_OK) {
-            /* the list that was to say why may have failed, too: a later one says nothing of then */
+            /* the shard exists after all; if it stayed marked as missing, a later list could report its records as
+             * lost */
             shard->presence = LII_SHARD_PRESENT;
             take_answer_locked(shard);
         } else {

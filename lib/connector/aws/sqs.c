@@ -1,4 +1,5 @@
-/* sqs.c - messages of an SQS queue, received by long polls as far as batches can start (ESM-72..78, 90..94, 265). */
+/* sqs.c - receives the messages of an SQS queue with long polls, and only as many as the mapping has capacity for
+ * (ESM-72..78, 90..94, 265). */
 #include "connector/aws/sqs.h"
 
 #include <stdio.h>
@@ -165,7 +166,7 @@ static void receive_locked(lii_sqs_source *s, lii_sqs_receive *x, size_t max)
     lii_json_member_u64(&w, "WaitTimeSeconds", WAIT_S);
     if (s->override_ms)
         lii_json_member_u64(&w, "VisibilityTimeout", s->override_ms / 1000);
-    lii_json_key(&w, "AttributeNames"); /* old servers know only this one */
+    lii_json_key(&w, "AttributeNames"); /* older servers do not know MessageSystemAttributeNames */
     lii_json_raw(&w, "[\"All\"]", 7);
     lii_json_key(&w, "MessageSystemAttributeNames");
     lii_json_raw(&w, "[\"All\"]", 7);
@@ -183,7 +184,7 @@ static void receive_locked(lii_sqs_source *s, lii_sqs_receive *x, size_t max)
     lii_aws_send(&x->request, 0);
 }
 
-/* One whose answer was lost comes first. */
+/* Returns an idle receive, or NULL. It prefers one whose response was lost, so that its attempt ID is retried. */
 static lii_sqs_receive *idle_receive(lii_sqs_source *s)
 {
     lii_sqs_receive *idle = NULL;
@@ -223,7 +224,7 @@ static uint64_t no_time(void *host)
     return 0;
 }
 
-/* Whom a source that is closed has. */
+/* Stands in for the host of a closed source. */
 static const li_source_host nobody = { .size = sizeof nobody, .source_arn = "", .region = "", .now_ms = no_time };
 
 static int has_successor(const lii_sqs_reception *all, size_t i)
@@ -300,9 +301,10 @@ static int is_same(const lii_sqs_source *one, const lii_sqs_source *other)
            strcmp(one->account, other->account) == 0 && strcmp(one->setup.region, other->setup.region) == 0;
 }
 
-/* What comes for nobody is for who reads the queue now, such as the mapping in the place of the one that was changed:
- * to give it back would count as another receive, and send it to the dead letters unseen. Messages of a group are one
- * batch, or there is no order: whoever takes fewer at once does not get them. 0: nobody has them. */
+/* Hands the messages that a closed or stopped source has received to another source of the same queue, such as the one
+ * that replaced it when the mapping was updated. Returning them to SQS would cost a receive, and could move them to the
+ * dead-letter queue unprocessed. A FIFO source gets them only if they fit into one of its batches, which keeps each
+ * message group in order. Returns 0 if no source took them. */
 static int pass_on(const lii_sqs_source *s, const lii_sqs_receive *x)
 {
     lii_aws_readers *readers = lii_aws_readers_of(s->endpoint->client);
@@ -425,8 +427,8 @@ static li_status sqs_open(void *self, const li_source_host *host, li_error *err)
     return status;
 }
 
-/* Receives that are under way end by themselves: a server that does not notice that nobody listens would hide what
- * comes meanwhile. */
+/* Receives in flight are not cancelled. A server that misses the disconnect would still assign new messages to them,
+ * and those would stay invisible until their visibility timeout. */
 static void sqs_close(void *self)
 {
     lii_sqs_source *s = self;
@@ -446,7 +448,7 @@ static void sqs_close(void *self)
     pthread_mutex_unlock(&s->lock);
 }
 
-/* Until the next fetch nobody wants what receives bring (ESM-24). */
+/* Until the next fetch, all messages that arrive are returned to the queue (ESM-24). */
 static void sqs_stop(void *self, const li_source_lane *lane)
 {
     lii_sqs_source *s = self;
@@ -513,7 +515,8 @@ static li_status sqs_read_record(void *self, const li_item *item, li_batch_recor
     return lii_sqs_read(self, item, record, take, user);
 }
 
-/* Messages that have waited here for too long are the queue's again. */
+/* Returns the first reception with unfetched messages. It discards those whose visibility timeout has expired, because
+ * SQS delivers them again. */
 static lii_sqs_reception *first_locked(lii_sqs_source *s)
 {
     uint64_t now_ms = s->host->now_ms(s->host->host);
@@ -604,7 +607,8 @@ static void sqs_release(void *self, li_fetch *fetch)
     pthread_mutex_unlock(&s->lock);
 }
 
-/* It comes again when it was deleted or given back without success: to delete a message has no other end. */
+/* Only queues the deletions or visibility changes. If one of them fails, SQS delivers the message again. LI_SETTLE_DROP
+ * deletes too, because SQS has no other way to drop a message. */
 static li_status sqs_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
                             uint64_t delay_ms)
 {
@@ -620,7 +624,7 @@ static li_status sqs_settle(void *self, const li_source_lane *lane, const li_ite
     return status;
 }
 
-/* Now, unless there is an answer to wait for. */
+/* Returns 0 (fetch now), unless no message is buffered and a request is in flight. */
 static uint64_t sqs_next_ready_ms(void *self, const li_source_lane *lane)
 {
     lii_sqs_source *s = self;

@@ -18,28 +18,29 @@ enum { LII_SQS_LONGER_MS = 30000 }; /* a visibility timeout of our own exceeds l
 enum { LII_SQS_MAPPING_REQUESTS = 10, LII_SQS_REQUESTS = 32 };
 
 typedef struct lii_sqs_received {
-    lii_sqs_record sqs;                                 /* first: the methods of event_sqs.h look for it */
+    lii_sqs_record sqs;                                 /* must be the first member, for the methods of event_sqs.h */
     li_slice id, receipt, group, sequence, trace, body; /* unescaped, in text */
     char *text;                                         /* begins with the JSON; NULL once its fetch is released */
     uint64_t sent_ms;
-    uint64_t until_ms, valid_ms; /* it is ours, by the engine's clock and by the client's */
+    /* The end of its visibility timeout (engine's clock), and of the tries to settle it (client's clock). */
+    uint64_t until_ms, valid_ms;
     int32_t was_extended;
     int32_t has_successor; /* its reception has a later message of its FIFO group */
 } lii_sqs_received;
 
-/* The answer to one ReceiveMessage. */
+/* The response to one ReceiveMessage. */
 typedef struct lii_sqs_reception {
     struct lii_sqs_reception *next;
-    size_t n, n_given; /* messages, and those of them that were fetched */
-    size_t refs;       /* fetches, and the list of those that wait */
+    size_t n, n_given; /* the number of messages, and how many of them were fetched */
+    size_t refs;       /* one for each fetch, and one while it is in the source's list */
     int32_t was_seen;  /* by lii_sqs_extend_unfetched_locked */
     lii_sqs_received messages[LII_SQS_AT_ONCE];
 } lii_sqs_reception;
 
-/* A message that is to be deleted, or to be visible again after a while. */
+/* A pending deletion of a message, or a change of its visibility timeout. */
 typedef struct lii_sqs_change {
     struct lii_sqs_change *next;
-    uint64_t until_ms; /* then its receipt is of no use */
+    uint64_t until_ms; /* the message's valid_ms; the change is discarded after that */
     size_t len;
     uint32_t delay_s;
     int32_t is_optional; /* it only shortens the queue's own visibility timeout */
@@ -48,22 +49,22 @@ typedef struct lii_sqs_change {
 
 enum { LII_SQS_IDLE = 0, LII_SQS_CALLED = 1, LII_SQS_SENT = 2 };
 
-/* Up to ten changes of a kind on their way. */
+/* A batch request for up to ten deletions, or up to ten visibility changes. */
 typedef struct lii_sqs_sending {
     lii_aws_request request;
     struct lii_sqs_source *source;
     struct lii_sqs_changes *all;
-    lii_sqs_change *sent; /* the request's */
-    int32_t state;        /* LII_SQS_*, source's lock */
-    uint32_t failures;    /* in a row */
+    lii_sqs_change *sent; /* the changes in the request */
+    int32_t state;        /* LII_SQS_IDLE, _CALLED or _SENT; guarded by the source's lock */
+    uint32_t failures;    /* consecutive failures */
     uint64_t sent_ms;     /* client's clock */
 } lii_sqs_sending;
 
-/* Those of a kind that wait. Source's lock. */
+/* The pending changes of one kind. The source's lock guards them. */
 typedef struct lii_sqs_changes {
     lii_sqs_change *first, **last;
-    size_t n, n_called;      /* requests that are about to take ten of them each */
-    int32_t is_done;         /* 1: they are deleted; 0: visible again */
+    size_t n, n_called;      /* pending changes; scheduled requests, which will take up to ten each */
+    int32_t is_done;         /* 1: deletions; 0: visibility changes */
     lii_aws_failure failure; /* for lii_aws_tell */
     /* client's clock; the credentials lack the permission, so none is sent before. 0: they never did */
     uint64_t denied_until_ms;
@@ -72,14 +73,14 @@ typedef struct lii_sqs_changes {
     lii_sqs_sending sendings[LII_SQS_REQUESTS];
 } lii_sqs_changes;
 
-/* One ReceiveMessage after the other. */
+/* A slot for one ReceiveMessage request at a time. */
 typedef struct lii_sqs_receive {
     lii_aws_request request;
     struct lii_sqs_source *source;
-    size_t asked;       /* source's lock: for so many messages; 0: it is idle */
-    uint64_t hidden_ms; /* for so long what it brings is hidden */
+    size_t asked;       /* how many messages it asks for; 0: it is idle. Guarded by the source's lock */
+    uint64_t hidden_ms; /* the visibility timeout of the messages that it receives */
     uint64_t sent_ms;   /* client's clock */
-    char attempt[40];   /* of one whose answer was lost: the same again is told the same (ESM-94) */
+    char attempt[40];   /* ReceiveRequestAttemptId; a retry with it gets the same messages (ESM-94) */
 } lii_sqs_receive;
 
 typedef struct lii_sqs_source {
@@ -87,22 +88,22 @@ typedef struct lii_sqs_source {
     const lii_aws_endpoint *endpoint;
     struct lii_sqs_consumer *consumer; /* its owner, or NULL for an ordinary mapping */
     size_t max_requests;
-    struct lii_sqs_source *next_open; /* client's readers */
-    pthread_mutex_t lock;             /* for all below */
+    struct lii_sqs_source *next_open; /* in lii_aws_readers */
+    pthread_mutex_t lock;             /* guards all following members */
     pthread_cond_t known;
-    const li_source_host *host; /* NULL: it is closed */
-    unsigned refs;              /* the mapping's, and one a request that is under way */
-    int32_t is_fifo, is_known;  /* the queue was found */
-    int32_t is_asking;          /* setup is under way */
+    const li_source_host *host; /* NULL: the source is closed */
+    unsigned refs;              /* one for the mapping, and one for each request in flight */
+    int32_t is_fifo, is_known;  /* is_known: the queue was found */
+    int32_t is_asking;          /* the request `setup` is in flight */
     int32_t needs_url;          /* setup asks GetQueueUrl next */
     int32_t has_asked_url;
-    int32_t is_stopped;      /* what receives bring goes back */
+    int32_t is_stopped;      /* messages that arrive are returned to the queue */
     int32_t is_paused;       /* its consumer */
     int32_t awaits_deletes;  /* its consumer wants an event when one has ended */
     lii_sqs_change *put_off; /* the returns of a pause, which an open long poll would receive again */
     size_t budget;           /* its consumer's, in bytes; 0: none */
     size_t message_size;     /* the average in the last response */
-    li_status trouble;       /* for the next fetch */
+    li_status trouble;       /* the error that the next fetch returns */
     lii_aws_health health;
     lii_aws_failure failure;     /* of setup and receives, for lii_aws_tell */
     uint64_t visibility_ms;      /* the visibility timeout of the queue */
@@ -111,11 +112,11 @@ typedef struct lii_sqs_source {
     uint64_t max_receives;       /* of the redrive policy of a consumer's queue; 0: it has none */
     char name[100], account[20]; /* without an account, GetQueueUrl finds the queue */
     lii_buf url;
-    lii_sqs_reception *first, **last; /* not all fetched */
-    size_t n_waiting;                 /* messages of theirs */
-    size_t most;                      /* that its mapping takes at once */
-    size_t n_asked;                   /* messages that receives may bring */
-    size_t n_receives, most_receives; /* under way; and so many may be */
+    lii_sqs_reception *first, **last; /* the receptions that have unfetched messages */
+    size_t n_waiting;                 /* the number of those messages */
+    size_t most;                      /* the most messages that the mapping fetches at once */
+    size_t n_asked;                   /* how many messages the receives in flight ask for */
+    size_t n_receives, most_receives; /* the receives in flight, and their current limit */
     struct {
         lii_aws_request request;
         int64_t n;                  /* visible messages and those in flight; -1: the server does not report them */
@@ -194,6 +195,6 @@ void lii_sqs_backlog(void *self, const li_source_lane *lane, li_source_backlog *
 /* ---- sqs.c */
 li_source lii_sqs_source_adopt(lii_sqs_consumer *consumer); /* makes its new source that of a consumer */
 void lii_sqs_return_unfetched_locked(lii_sqs_source *source);
-void lii_sqs_release_locked(lii_sqs_source *source); /* unlocks it, and frees it when it was the last */
+void lii_sqs_release_locked(lii_sqs_source *source); /* drops a reference and unlocks; the last one frees it */
 
 #endif

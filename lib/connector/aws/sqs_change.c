@@ -1,5 +1,5 @@
-/* sqs_change.c - messages are deleted, or made visible again, up to ten at a time; each entry's answer counts (ESM-77,
- * 261). */
+/* sqs_change.c - deletes messages and changes their visibility timeouts, in batch requests of up to ten entries. The
+ * result of each entry is checked separately (ESM-77, 261). */
 #include "base/backoff.h"
 #include "connector/access/incident.h"
 #include "connector/aws/sqs.h"
@@ -25,7 +25,7 @@ static void end_changes(const lii_sqs_source *s, lii_sqs_changes *all)
         lii_aws_request_end(&all->sendings[i].request);
 }
 
-/* Up to ten that are still of use. */
+/* Moves up to ten pending changes into the request, and discards those that have expired. */
 static void take_due(lii_sqs_sending *x)
 {
     lii_sqs_changes *all = x->all;
@@ -240,7 +240,7 @@ static int is_return_denied_locked(lii_sqs_sending *x)
     return 1;
 }
 
-/* What failed is tried again for as long as its receipt is good; then the message comes back by itself, and is a
+/* A failed entry is retried until its change expires (until_ms). SQS then delivers the message again, as a
  * duplicate. */
 static void done(lii_aws_request *r)
 {
@@ -274,7 +274,7 @@ static void done(lii_aws_request *r)
         }
     }
     x->sent = NULL;
-    if (x->state == LII_SQS_CALLED) /* it was cancelled before it began */
+    if (x->state == LII_SQS_CALLED) /* it was cancelled before it was sent */
         all->n_called--;
     set_state_locked(x, LII_SQS_IDLE);
     if (r->status == LI_OK)

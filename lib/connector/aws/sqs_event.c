@@ -1,5 +1,5 @@
-/* sqs_event.c - pure: messages as SQS sends them become records of an event; texts go over as they were escaped
- * (ESM-70..72). */
+/* sqs_event.c - converts the messages of a ReceiveMessage response into the records of a Lambda event, without any I/O.
+ * Strings are copied with their JSON escapes unchanged (ESM-70..72). */
 #include "connector/aws/sqs.h"
 
 #include <stdlib.h>
@@ -24,7 +24,7 @@ static void member_or_empty(lii_json_writer *w, const char *name, lii_json_value
         lii_json_member_string(w, name, "", 0);
 }
 
-/* Those that all messages have come first; what is of the queue and not of the message stays behind. */
+/* The attributes that every message has come first. Others than those listed, such as the queue's own, are left out. */
 static void write_attributes(lii_json_writer *w, lii_json_value attributes)
 {
     static const char *const order[] = {
@@ -93,7 +93,8 @@ static void write_record(lii_buf *out, lii_json_value m, const li_source_host *h
     r->len = out->len - at;
 }
 
-/* Unescaped behind the records; its place until the buffer does not grow any more. */
+/* Appends an unescaped, NUL-terminated string after the JSON. The result's ptr is an offset in out, because the buffer
+ * may still move. */
 static li_slice add_text(lii_buf *out, lii_json_value text)
 {
     li_slice s = { (const char *)(uintptr_t)out->len, 0 };

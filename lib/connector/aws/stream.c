@@ -108,8 +108,8 @@ li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
     return LI_OK;
 }
 
-/* Until the first list is there it is an error: a mapping takes shards that come later for new ones. It asks again
- * after a while. */
+/* Fails until the shards have been listed once, and the mapping then asks again later. An empty list would be wrong,
+ * because the mapping would treat all shards as newly created when they appear. */
 li_status lii_shards_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n)
 {
     lii_shard_source *s = self;
@@ -174,7 +174,7 @@ li_status lii_shards_start(void *self, const li_source_lane *lane, const li_sour
     shard = lii_shards_find_locked(s, lane->id);
     if (!shard)
         lii_shards_list_locked(s);
-    if (!shard || shard->is_busy) { /* it is still being stopped */
+    if (!shard || shard->is_busy) { /* busy: a request from before the stop is still in flight */
         pthread_mutex_unlock(&s->lock);
         if (shard)
             return LI_E_BUSY;
@@ -255,7 +255,7 @@ li_status lii_shards_read(void *self, const li_item *item, li_batch_record *reco
     return take(user, record, lii_piece(NULL, 0));
 }
 
-/* The latest record is where it was when the mapping began: that is waited for, but not for long (ESM-105). */
+/* Waits up to WAIT_MS for the iterator at LATEST, so that the position is fixed when the mapping starts (ESM-105). */
 static void wait_for_position_locked(lii_aws_shard *shard)
 {
     uint64_t end_ms = lii_aws_real_ms() + WAIT_MS;
@@ -359,7 +359,7 @@ void lii_shards_backlog(void *self, const li_source_lane *lane, li_source_backlo
     pthread_mutex_unlock(&s->lock);
 }
 
-/* Nothing of a stream is settled. */
+/* A stream has checkpoints instead, so there is nothing to settle. */
 li_status lii_shards_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
                             uint64_t delay_ms)
 {
@@ -431,14 +431,14 @@ li_status lii_shards_describe(const lii_shard_source *s, const li_source_lane *l
     char first[LII_TIME_SIZE], last[LII_TIME_SIZE], text[1200];
     int len;
 
-    if (n == 0) { /* of the last call of a tumbling window */
+    if (n == 0) { /* the final invocation of a tumbling window has no records */
         len = snprintf(text, sizeof text, "\"shardId\":\"%.*s\",\"streamArn\":\"%s\"", (int)lane->id.len, lane->id.ptr,
                        s->arn);
         return out->write(out->self, text, (size_t)len);
     }
     lii_time_ms(items[0]->arrival_ms, first);
     lii_time_ms(items[n - 1]->arrival_ms, last);
-    if (!with_fraction) { /* 2019-11-14T00:38:06Z (ESM-111) */
+    if (!with_fraction) { /* whole seconds, as in 2019-11-14T00:38:06Z (ESM-111) */
         strcpy(first + strcspn(first, "."), "Z");
         strcpy(last + strcspn(last, "."), "Z");
     }

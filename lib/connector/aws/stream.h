@@ -29,14 +29,14 @@ typedef struct lii_shards_part {
 } lii_shards_part;
 
 typedef struct lii_shards_record {
-    li_slice sequence, key, data; /* data: as filters have it */
+    li_slice sequence, key, data; /* data: in the form that filters match */
     li_slice position;            /* where the shard continues after this record */
     const char *json;
-    size_t len, data_at, data_end, inner_end; /* places in it: the data's member, and the end of the object around it */
+    size_t len, data_at, data_end, inner_end; /* offsets in json: the data's member, and the end of its object */
     uint64_t arrival_ms;
 } lii_shards_record;
 
-/* The answer to one GetRecords, until all that was fetched of it is released. */
+/* The response to one GetRecords. It lives until all fetches of its records are released. */
 typedef struct lii_shards_answer {
     struct lii_shards_answer *next;
     size_t n, n_given, refs;
@@ -56,22 +56,22 @@ typedef struct lii_aws_shard {
     struct lii_aws_shard *next;
     lii_shard_source *source;
     char id[80], parents[2][80];
-    /* source's lock */
+    /* the source's lock guards all members */
     lii_aws_request request;
-    char cursor[LII_CURSOR_TEXT]; /* read on behind it; "": from the first record on */
+    char cursor[LII_CURSOR_TEXT]; /* reading continues after this position; "": at the oldest record */
     lii_shards_part part;         /* of the record after the cursor */
     char told[LII_POSITION_TEXT]; /* the position of a fetch without records: the start at LATEST, or the end */
     size_t told_len;
     uint64_t created_ms; /* the creation time of the stream that the cursor belongs to; 0 if unknown */
     uint64_t skip_ms;    /* records from before this time are skipped */
-    lii_buf iterator;    /* empty: there is none */
-    int32_t is_latest;   /* the next iterator begins at the latest record */
+    lii_buf iterator;    /* the shard iterator; empty if a new one is needed */
+    int32_t is_latest;   /* the next iterator is of type LATEST */
     int32_t was_started;
-    int32_t is_telling; /* that is still to be told */
+    int32_t is_telling; /* a fetch has yet to report the starting position in `told` */
     int32_t is_busy, is_stopped;
-    int32_t is_ended;        /* the service has no more of it */
-    int32_t is_listed;       /* in the list that is being read */
-    int32_t is_gone;         /* it was not in the last one */
+    int32_t is_ended;        /* the service has no more records of this shard */
+    int32_t is_listed;       /* it is in the list of shards that is being read */
+    int32_t is_gone;         /* it was missing from the last complete list */
     int32_t is_closed;       /* the list gives it an EndingSequenceNumber */
     int32_t has_child;       /* a child of it has been listed */
     int32_t is_finished;     /* a fetch has reported its end to the mapping */
@@ -81,23 +81,23 @@ typedef struct lii_aws_shard {
     lii_shard_presence presence;
     uint32_t refusals;       /* throttled requests and lost iterators since the last successful GetRecords */
     lii_aws_failure failure; /* for lii_aws_tell */
-    li_status trouble;       /* for the next fetch */
-    uint64_t behind_ms, seen_ms, next_ms; /* next_ms: client's clock; not asked before */
+    li_status trouble;       /* the error that the next fetch returns */
+    uint64_t behind_ms, seen_ms, next_ms; /* next_ms: the earliest time of the next request, by the client's clock */
     lii_shards_answer *first, **last;
 } lii_aws_shard;
 
-/* What differs between services. */
+/* The differences between Kinesis and DynamoDB Streams. */
 typedef struct lii_shards_service {
     const li_source_ops *ops;
-    const char *type, *list, *iterator, *records; /* of the content; actions */
+    const char *type, *list, *iterator, *records; /* the Content-Type, and the names of three actions */
     const char *summary;      /* the action that returns the creation time; NULL if the list has it */
-    size_t at_once;           /* records of a request */
+    size_t at_once;           /* the Limit of GetRecords */
     int has_optional_records; /* GetRecords may omit Records */
     /* the summary takes the same body as the first page */
     void (*ask_list)(const lii_shard_source *source, lii_buf *body);
     uint64_t (*created_ms)(lii_json_value answer); /* from the summary or a page of the list; 0 if it is not there */
-    /* The shards of an answer, one by one; *at begins with 0. Returns 0 at the end, and puts into next what the next
-     * page needs. */
+    /* Reads the next shard from a page of the list; *at must be 0 for the first call. At the end of the page it returns
+     * 0, and stores the token for the next page in source->page. */
     int (*next_shard)(lii_shard_source *source, lii_json_value answer, size_t *at, lii_aws_shard *shard);
     void (*ask_iterator)(const lii_aws_shard *shard, lii_buf *body);
     /* in GetRecords; NULL if the iterator is enough */
@@ -112,10 +112,10 @@ struct lii_shard_source {
     const lii_shards_service *service;
     char arn[520], name[130], region[LII_AWS_REGION], account[20], partition[20];
     int32_t is_consumer;  /* the ARN is of an enhanced fan-out consumer, so aggregated records are unpacked */
-    pthread_mutex_t lock; /* for all below */
+    pthread_mutex_t lock; /* guards all following members */
     pthread_cond_t news;
-    const li_source_host *host; /* NULL: it is closed */
-    unsigned refs;              /* the mapping's, and one a request that is under way */
+    const li_source_host *host; /* NULL: the source is closed */
+    unsigned refs;              /* one for the mapping, and one for each request in flight */
     int32_t is_scheduled;       /* the client has the request `listing` */
     int32_t is_listing;         /* the summary or a page of a list is being requested */
     int32_t is_listed;          /* a complete list has had a shard */
@@ -131,10 +131,10 @@ struct lii_shard_source {
     uint64_t latest_ms;            /* the Unix time that LATEST stands for */
     li_status trouble;             /* of the last list */
     lii_aws_health health;
-    lii_aws_failure failure;  /* of the list */
+    lii_aws_failure failure;  /* of the request `listing` */
     uint32_t summary_failure; /* the key of the last one */
     lii_aws_request listing;
-    lii_buf page; /* where the list goes on */
+    lii_buf page; /* the token for the next page of the list */
     lii_aws_shard *first, **last;
     lii_aws_shard *found; /* by the last search; the next one starts there */
 };
@@ -143,11 +143,11 @@ extern const lii_shards_service lii_kinesis, lii_dynamodb;
 
 /* ---- shard.c */
 void lii_shard_begin(lii_shard_source *source, lii_aws_shard *shard);
-void lii_shard_read_locked(lii_aws_shard *shard); /* unless it is being read */
-void lii_shard_drop_locked(lii_aws_shard *shard); /* what has arrived and was not fetched */
-void lii_shard_free_locked(lii_aws_shard *shard); /* nobody reads it, and it is in no list */
+void lii_shard_read_locked(lii_aws_shard *shard); /* sends a request, unless one is in flight or the shard has ended */
+void lii_shard_drop_locked(lii_aws_shard *shard); /* discards the unfetched records */
+void lii_shard_free_locked(lii_aws_shard *shard); /* it must be unlinked, and have no request in flight */
 void lii_shards_answer_release(const lii_shard_source *source, lii_shards_answer *answer);
-void lii_shard_source_release_locked(lii_shard_source *source); /* unlocks it, and frees it when it was the last */
+void lii_shard_source_release_locked(lii_shard_source *source); /* unlocks and drops a reference; the last frees it */
 size_t lii_shard_position(const lii_aws_shard *shard, char out[LII_POSITION_TEXT]); /* returns the length */
 void lii_shard_log(const lii_shard_source *source, const char *what, const char *text);
 
@@ -179,13 +179,13 @@ void lii_shards_stop(void *self, const li_source_lane *lane);
 void lii_shards_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog);
 void lii_shards_close(void *self);
 void lii_shards_free(void *self);
-/* format: of a time */
+/* with_fraction: the arrival times are written with milliseconds. */
 li_status lii_shards_describe(const lii_shard_source *source, const li_source_lane *lane, const li_item *const *items,
                               size_t n, int with_fraction, const li_writer *out);
 uint64_t lii_shards_arrival_ms(lii_json_value seconds);            /* now, if the service omits the time */
-uint64_t lii_shards_time_ms(lii_json_value seconds);               /* 1.7e9, 1700000000.123 */
-void lii_shards_text(lii_json_value text, char *out, size_t size); /* one that does not fit is empty */
-void lii_shards_keep(lii_buf *to, lii_json_value text);            /* empty: it is none */
+uint64_t lii_shards_time_ms(lii_json_value seconds);               /* parses 1.7e9 as well as 1700000000.123 */
+void lii_shards_text(lii_json_value text, char *out, size_t size); /* unescapes; out is empty if it does not fit */
+void lii_shards_keep(lii_buf *to, lii_json_value text); /* unescapes; `to` is empty if text is not a string */
 
 #define LII_SHARDS_METHODS                                                                                                         \
     .size = sizeof(li_source_ops), .version = 1, .caps = LI_SOURCE_SHARDED | LI_SOURCE_GROUPS | LI_SOURCE_DATES, .open = lii_shards_open,             \

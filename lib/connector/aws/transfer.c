@@ -147,7 +147,7 @@ int lii_aws_set_up(lii_aws_request *r, const li_aws_credentials *keys, const lii
         code = curl_easy_setopt(h, CURLOPT_CUSTOMREQUEST, r->method);
     curl_easy_setopt(h, CURLOPT_TIMEOUT_MS, (long)r->timeout_ms);
     curl_easy_setopt(h, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
-    curl_easy_setopt(h, CURLOPT_EXPECT_100_TIMEOUT_MS, 1L); /* a long body waits for no 100, which may never come */
+    curl_easy_setopt(h, CURLOPT_EXPECT_100_TIMEOUT_MS, 1L); /* do not wait for "100 Continue", which may never come */
     curl_easy_setopt(h, CURLOPT_PATH_AS_IS, (long)has_dot_segment(url));
     curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, keep);
