@@ -1,4 +1,4 @@
-/* access.c - how a client proves who it is: secrets of SourceAccessConfigurations as settings of librdkafka (ESM-147,
+/* access.c - authentication: converts the secrets of SourceAccessConfigurations into settings of librdkafka (ESM-147,
  * 151). */
 #include "base/error.h"
 #include "connector/kafka/kafka.h"
@@ -13,7 +13,7 @@ li_status lii_kafka_set(rd_kafka_conf_t *conf, const char *name, const char *val
     return lii_fail(err, LI_E_INVALID, LI_DETAIL_OPTIONS_UNKNOWN, name, LI_Z, "%s", why);
 }
 
-/* A member of a secret, with room for one that is longer than a certificate chain should be. */
+/* The maximum length of one field of a secret. It is ample for a certificate chain. */
 enum { SECRET_MOST = 65536 };
 
 static li_status set_member(rd_kafka_conf_t *conf, const li_kafka_options *o, const li_kafka_access *a,
@@ -59,7 +59,7 @@ static li_status set_user(rd_kafka_conf_t *conf, const li_kafka_options *o, cons
     return set_member(conf, o, a, "password", "sasl.password", 1, err);
 }
 
-/* A certificate alone means TLS; with a user it is sasl_ssl, whichever comes first. */
+/* A certificate selects the protocol ssl. Together with a SASL user it is sasl_ssl, in whichever order they are set. */
 static li_status set_tls(rd_kafka_conf_t *conf, li_error *err)
 {
     char now[32] = "";

@@ -1,10 +1,12 @@
-/* digits.c - base64 of records, which is most of an event. */
+/* digits.c - fast base64 encoding of the keys and values of records, which make up most of an event. event.c calls
+ * it. */
 #include "base/base64.h"
 #include "connector/kafka/kafka.h"
 
-/* 24 bytes at a time where the processor can. Four bytes of the vector get three of the data each, whose sixes of bits
- * are moved to where they belong by multiplication; then a digit is its number and the distance of its kind: A to Z, a
- * to z, 0 to 9, +, /. Returns how many bytes are done; each step reads 28. */
+/* With AVX2, each step encodes 24 bytes. A shuffle puts three input bytes into each 32-bit element, and multiplications
+ * shift their four 6-bit values into separate bytes. Each value then becomes a character by adding the offset of its
+ * range: A-Z, a-z, 0-9, + or /. write_many returns the number of bytes that it has encoded. It leaves a rest, because
+ * each step reads 28 bytes. */
 #if defined __x86_64__ && defined __GNUC__
 #include <immintrin.h>
 
@@ -57,7 +59,8 @@ static int has_many(void)
 }
 #endif
 
-/* Less than 28 bytes are done in a copy that has zeros behind them. */
+/* Encodes the rest, which is shorter than 28 bytes, from a zero-padded copy so that write_many reads nothing beyond
+ * it. */
 static char *put_rest(char *at, const char *data, size_t len)
 {
     size_t n = (len + 2) / 3 * 4;

@@ -1,10 +1,11 @@
-/* event.c - records of Kafka as Lambda's functions see them (ESM-140..142, 150, 204). */
+/* event.c - writes Kafka records in the format of Lambda's events (ESM-140..142, 150, 204). */
 #include <stdio.h>
 
 #include "connector/kafka/kafka.h"
 #include "json/write.h"
 
-/* no less than is written; a byte: \u0001, and -128, */
+/* Upper bounds for sizes in an event. One byte of a header takes at most ESCAPED characters in its name ("\u0001"), and
+ * NUMBERED in its value ("-128,"). */
 enum { RECORD_FIXED = 190, PARTITION_FIXED = 24, ESCAPED = 6, NUMBERED = 5 };
 
 static int32_t partition_of(const li_item *item)
@@ -82,7 +83,7 @@ static void write_headers(lii_buf *out, const lii_kafka_record *record)
     lii_json_close(&w, ']');
 }
 
-/* What all records of a partition have in front of their offset is written once. */
+/* Caches in k->head the JSON before a record's offset, which is the same for all records of a partition. */
 static li_status prepare_head(lii_kafka *k, const lii_kafka_record *record)
 {
     lii_json_writer w;
@@ -154,8 +155,8 @@ static li_status flush(lii_buf *text, const li_writer *out)
     return status;
 }
 
-/* Records of a partition stand together. The event without records has the longest name there can be: sizes are never
- * too small. */
+/* The items of one partition must be adjacent. With no items, the event gets the longest possible topic-partition key,
+ * so that a size which is measured from it is never too small. */
 li_status lii_kafka_encode(void *self, const li_item *const *items, size_t n, const li_writer *out)
 {
     lii_kafka *k = self;

@@ -11,7 +11,7 @@ enum { CLOSE_MS = 5000, CLOSE_UNREACHABLE_MS = 500, STOP_GRACE_MS = 5000, LAST_C
 
 /* ---- partitions */
 
-/* On a thread of librdkafka's, with a lock of its: nothing of it may be called. */
+/* librdkafka calls this on one of its threads and with one of its locks held, so it must not call librdkafka. */
 static void on_news(rd_kafka_t *client, void *user)
 {
     const lii_kafka *k = user;
@@ -132,7 +132,8 @@ static void free_lanes(lii_kafka *k)
     lii_kafka_lag_follow(k);
 }
 
-/* A group whose other members know no cooperation wants all or nothing. */
+/* Whether the group uses eager rebalancing, which revokes all partitions at once. It does if other members do not
+ * support the cooperative protocol. */
 static int is_eager(const lii_kafka *k)
 {
     const char *protocol = rd_kafka_rebalance_protocol(k->client);
@@ -334,13 +335,13 @@ static void take_news(lii_kafka *k, rd_kafka_event_t *event)
         if (rd_kafka_event_error(event) != RD_KAFKA_RESP_ERR__PARTITION_EOF)
             lii_kafka_trouble(k, rd_kafka_event_error(event), rd_kafka_event_error_string(event));
         break;
-    case RD_KAFKA_EVENT_FETCH: /* no record, but what is wrong with a topic */
+    case RD_KAFKA_EVENT_FETCH: /* on this queue, a message is an error of a topic, not a record */
         while ((message = rd_kafka_event_message_next(event)) != NULL)
             lii_kafka_trouble(k, message->err, rd_kafka_message_errstr(message));
         break;
     case RD_KAFKA_EVENT_STATS:
         if (lii_kafka_is_unreachable(k) && strstr(rd_kafka_event_stats(event), "\"state\":\"UP\""))
-            lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL); /* though there is no record to show it */
+            lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL); /* a broker is up, even if no record arrives */
         break;
     default:
         break;

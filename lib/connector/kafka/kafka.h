@@ -74,7 +74,7 @@ enum { LII_METADATA_UNTRIED, LII_METADATA_ACCEPTED, LII_METADATA_WORKS, LII_META
 /* A consumer or a producer. It is the opaque pointer of librdkafka's callbacks, and can outlive its source. */
 typedef struct lii_kafka_client {
     rd_kafka_t *handle;
-    lii_kafka_token *token; /* NULL: none */
+    lii_kafka_token *token; /* for MSK's IAM authentication; may be NULL */
     void *user;
     lii_kafka_ticker ticker;
     lii_kafka_lookup *end_lookups;      /* the ticker's */
@@ -113,7 +113,7 @@ typedef struct lii_kafka_record {
     int64_t offset;
     int64_t resume_at; /* the offset to commit while it is the first unfinished one */
     int64_t timestamp;
-    size_t size; /* of its headers in an event, at most */
+    size_t size; /* an upper bound for the size of its headers in an event */
     int32_t partition;
     int32_t is_append_time;
     uint32_t n_headers;
@@ -165,7 +165,7 @@ typedef struct lii_kafka_lane {
     rd_kafka_resp_err_t refusal; /* of its last commit, if that spares the other topics */
     int32_t is_retry_due;        /* of that commit */
     int32_t partition;
-    int32_t is_given;      /* the engine knows it */
+    int32_t is_given;      /* the engine has been told of this lane, and has not stopped it */
     int32_t is_queue_kept; /* in partition_queues */
     int32_t is_denied;     /* its last fetch was not authorized */
     int32_t is_paused, is_starved;
@@ -191,7 +191,7 @@ typedef struct lii_kafka_start_offset {
     rd_kafka_topic_partition_list_t *committed;  /* the same partitions, with the group's offsets */
     pthread_t thread;
     _Atomic int is_done;  /* the thread has finished */
-    _Atomic int is_ended; /* nobody waits for it any more */
+    _Atomic int is_ended; /* tells the thread to stop, because its result is no longer needed */
     int32_t is_running;
     rd_kafka_resp_err_t reported; /* the thread's last warning */
 } lii_kafka_start_offset;
@@ -234,15 +234,15 @@ typedef struct lii_kafka {
     uint64_t unsettled_ms;  /* since when it has been outside its group or in a rebalance; 0: it is not */
     int32_t concern;        /* what the mapping shows while librdkafka reports no error (health.c) */
     char position[24];      /* for li_source_backlog */
-    rd_kafka_topic_partition_list_t *leaving; /* the group wants them back; NULL: none */
+    rd_kafka_topic_partition_list_t *leaving; /* the partitions that are being revoked; NULL: none */
     lii_kafka_start_offset start_offset;
     lii_metadata *metadata;  /* of li_consume: the one that is being written; otherwise NULL */
     int32_t is_held;         /* that consumer is paused or stopping */
     int32_t has_changes;     /* for its next commit, in this turn */
-    lii_buf text;            /* a record, while it is written */
-    lii_buf head;            /* how each record of a partition begins */
-    _Atomic int is_behind;   /* something was finished while a commit was under way: its answer is news */
-    uint64_t next_commit_ms; /* not before */
+    lii_buf text;            /* scratch buffer for encoding */
+    lii_buf head;            /* the cached start of a record's JSON, for head_topic and head_partition */
+    _Atomic int is_behind;   /* more is waiting for the commit in flight, so its result must wake the mapping */
+    uint64_t next_commit_ms; /* the earliest time of the next commit */
     uint64_t interval_ms;    /* auto.commit.interval.ms; 0: it is not given */
     uint64_t last_commit_ms;
     uint64_t asked_ms; /* when the engine has been asked to look again */
@@ -294,13 +294,13 @@ void lii_kafka_topic_check_show(const lii_kafka *k);
 /* ---- settings.c */
 void lii_kafka_configure_consumer(lii_kafka *k, const li_kafka_options *options); /* the defaults of li_consume */
 li_status lii_kafka_configure(lii_kafka *k, const li_kafka_options *options, li_error *err);
-li_status lii_kafka_set_all(rd_kafka_conf_t *conf, const char *const *settings, li_error *err); /* NULL is fine */
+li_status lii_kafka_set_all(rd_kafka_conf_t *conf, const char *const *settings, li_error *err); /* NULL sets none */
 rd_kafka_conf_t *lii_kafka_producer_conf_new(void);
 uint64_t lii_kafka_number(const rd_kafka_conf_t *conf, const char *name);
 int lii_kafka_is_older_than(int major, int minor, int patch); /* about the librdkafka that is loaded */
 
 /* ---- part.c */
-void lii_kafka_clusters_release(void *clusters); /* NULL is fine */
+void lii_kafka_clusters_release(void *clusters); /* clusters may be NULL */
 
 /* ---- ticker.c */
 uint64_t lii_kafka_real_ms(void); /* monotonic, also if the engine's clock is virtual */
@@ -325,7 +325,7 @@ li_status lii_kafka_destination_open(lii_kafka *k, li_error *err);
 /* ---- topics.c */
 /* Takes conf. source may be NULL. Returns NULL when out of memory. */
 lii_kafka_producer *lii_kafka_producer_new(rd_kafka_conf_t *conf, const lii_kafka_iam *iam, lii_kafka *source);
-void lii_kafka_producer_free(lii_kafka_producer *producer, int wait_ms); /* NULL is fine */
+void lii_kafka_producer_free(lii_kafka_producer *producer, int wait_ms); /* producer may be NULL */
 void lii_kafka_producer_set(lii_kafka *k, lii_kafka_producer *producer); /* frees the one before; NULL removes it */
 /* usual takes the records that come from none of the sources, and may be NULL. */
 li_status lii_kafka_topics_put(lii_kafka_topics *topics, lii_kafka_producer *usual, const li_record *record,
@@ -412,7 +412,7 @@ lii_kafka_record *lii_kafka_record_separate(lii_kafka *k, const lii_kafka_record
 void lii_kafka_block_retain(lii_kafka_block *block);
 void lii_kafka_record_lend(lii_kafka_record *record, li_item *item);
 li_status lii_kafka_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user);
-void lii_kafka_block_release(lii_kafka *k, lii_kafka_block *block); /* NULL is fine */
+void lii_kafka_block_release(lii_kafka *k, lii_kafka_block *block); /* block may be NULL */
 void lii_kafka_spares_free(lii_kafka *k);
 
 /* ---- lookup.c. *newest begins a chain of requests, which only one thread uses at a time. */
@@ -438,7 +438,7 @@ void lii_kafka_start_offset_stop(lii_kafka *k); /* waits for the thread */
 void lii_kafka_start_offset_end(lii_kafka *k);  /* also frees the result */
 
 /* ---- digits.c */
-/* as lii_base64, where there is room; returns their end */
+/* Writes base64 like lii_base64, into a buffer that must be large enough. Returns the end of the output. */
 char *lii_kafka_digits(char *at, const char *data, size_t len);
 
 /* ---- event.c: the bytes of events, and what filters and failure records say */

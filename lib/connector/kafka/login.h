@@ -11,7 +11,7 @@ enum { LII_KAFKA_SETTINGS_MOST = 32 };
 
 /* An endpoint. It lives longer than all sources. */
 typedef struct lii_kafka_cluster {
-    char *target, *servers, *text; /* text: the settings, cut into names and values */
+    char *target, *servers, *text; /* text: the storage of the names and values in settings */
     char *uri;                     /* to redact the messages of librdkafka */
     const char *settings[2 * LII_KAFKA_SETTINGS_MOST + 1];
     const char *login_file; /* NULL: none */

@@ -213,7 +213,7 @@ static li_slice text_of(lii_json_value value, char out[PROPERTY_MOST])
     return lii_slice(out, len < PROPERTY_MOST ? len : PROPERTY_MOST);
 }
 
-/* "HOST:PORT,…" of SelfManagedEventSource. */
+/* Joins the KAFKA_BOOTSTRAP_SERVERS of SelfManagedEventSource into "HOST:PORT,…". */
 static void read_servers(lii_json_value properties, char out[SERVERS_MOST])
 {
     lii_json_value list =
@@ -258,8 +258,8 @@ static int names_one_of(const char *servers, const char *wanted)
     return 0;
 }
 
-/* Addresses in a mapping come from whoever may ask the API: they name a cluster, and nothing is sent there, least of
- * all a password. */
+/* Any client of the API can choose the addresses in a mapping. They therefore only select a configured cluster: nothing
+ * is ever sent to them, in particular no password. */
 static const cluster *cluster_at(const clusters *c, const char *servers)
 {
     size_t i;
@@ -379,7 +379,7 @@ static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoin
         lii_kafka_clusters_release(c);
         return status;
     }
-    status = li_destination_add(engine, "kafka:", LI_Z, &topics, err); /* which has the clusters from here on */
+    status = li_destination_add(engine, "kafka:", LI_Z, &topics, err); /* the destination now owns c */
     if (status != LI_OK)
         return status;
     return li_source_finder_add(engine, &finder, err);

@@ -1,4 +1,4 @@
-/* source.c - the table of functions by which a mapping reads a topic, and how its source is made. */
+/* source.c - creates the source that a mapping uses to read from Kafka, and implements its li_source_ops. */
 #include <time.h>
 
 #include "base/error.h"
@@ -6,7 +6,7 @@
 #include "connector/access/latest.h"
 #include "connector/kafka/login.h"
 
-/* ---- its life */
+/* ---- opening and closing */
 
 static void check_group(const lii_kafka *k)
 {
@@ -163,7 +163,7 @@ static void kafka_stop(void *self, const li_source_lane *like)
     else if (lane && lane->until_ms)
         lii_kafka_left(k, lane);
     else if (lane)
-        lane->is_given = 0; /* the group may have it back without a word to the engine */
+        lane->is_given = 0; /* a later revocation need not wait for the engine */
     if (k->is_renewing)
         k->host->post_event(k->host->host, LI_SOURCE_LANES, NULL, 0);
 }
@@ -227,10 +227,10 @@ static li_status kafka_settle(void *self, const li_source_lane *lane, const li_i
     (void)n;
     (void)how;
     (void)delay_ms;
-    return LI_OK; /* offsets say it */
+    return LI_OK; /* progress is recorded by committing offsets */
 }
 
-/* ---- how it is made */
+/* ---- creating a source */
 
 static const li_source_ops ops = { .size = sizeof ops,
                                    .version = 1,
@@ -281,7 +281,7 @@ li_status li_kafka_options_init(li_kafka_options *options, size_t size)
     return lii_options_init(options, size, &defaults, sizeof defaults);
 }
 
-/* A member's copy; NULL for an empty one. 0: no memory. */
+/* Copies text to *to, which becomes NULL if text is empty. Returns 0 when out of memory. */
 static int copy(const lii_kafka *k, li_slice text, char **to)
 {
     text = lii_measured(text);

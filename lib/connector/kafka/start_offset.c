@@ -11,7 +11,7 @@
 
 enum { ASK_MS = 3000, AGAIN_NS = 200000000, CLOCK_SKEW_MS = 60000 };
 
-/* Those without a commit, which is what their offset says. */
+/* Lists the partitions that have no committed offset (theirs is negative), each with `ask` as its offset. */
 static rd_kafka_topic_partition_list_t *list_new(const rd_kafka_topic_partition_list_t *all, int64_t ask)
 {
     rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(all->cnt);
@@ -62,7 +62,7 @@ static rd_kafka_resp_err_t ask(lii_kafka *k, rd_kafka_topic_partition_list_t *li
     return err;
 }
 
-/* How many partitions the topic has. */
+/* Asks a broker for the number of partitions of a topic. */
 static rd_kafka_resp_err_t count(const lii_kafka *k, const char *name, int32_t *n)
 {
     rd_kafka_topic_t *topic = rd_kafka_topic_new(k->client, name, NULL);
@@ -97,8 +97,8 @@ static int32_t count_known(const rd_kafka_topic_partition_list_t *all)
     return n;
 }
 
-/* A partition that the topic got later is read from its first record on: those that came before the group heard of it
- * are as new. */
+/* A partition that was added after the mapping began is read from its first record. Otherwise the records that arrived
+ * before the group noticed the partition would be skipped. */
 static void start_new_partitions(const lii_kafka_topic *topic, rd_kafka_topic_partition_list_t *all)
 {
     int i;
