@@ -4,6 +4,7 @@
  * librdkafka limits each of its queues separately, so all partitions share one, and its records are sorted into lanes here.
  * If the lane of the next record is full, the whole queue waits while the handlers are fast. Otherwise that partition is
  * paused, so that the others can go on. Pausing comes second because librdkafka discards what it has prefetched. */
+#include "base/invariant.h"
 #include "base/list.h"
 #include "connector/kafka/kafka.h"
 
@@ -374,6 +375,7 @@ void lii_kafka_buffer_rewind(lii_kafka *k, lii_kafka_lane *lane, int64_t last)
 
 void lii_kafka_buffer_remove(lii_kafka *k, lii_kafka_lane *lane, lii_kafka_record *r)
 {
+    LII_ASSERT(r->is_listed && (r->previous || lane->first == r));
     link_records(lane, r->previous, r->next);
     r->is_listed = 0;
     lii_kafka_block_release(k, r->block);

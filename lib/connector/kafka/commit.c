@@ -9,6 +9,7 @@
  * a revocation (group.c), and for a moment after the response to each heartbeat. */
 #include <stdio.h>
 
+#include "base/invariant.h"
 #include "connector/kafka/kafka.h"
 
 enum { API_JOIN_GROUP = 11, API_HEARTBEAT = 12, API_GROUP_HEARTBEAT = 68 }; /* request keys of Kafka's protocol */
@@ -260,6 +261,7 @@ void lii_kafka_commit_now(lii_kafka *k)
         if (!list)
             list = rd_kafka_topic_partition_list_new(1);
         commit = rd_kafka_topic_partition_list_add(list, lane->topic->name, lane->partition);
+        LII_ASSERT(!lane->first || lane->finished <= lane->first->resume_at); /* it passes no unfinished record */
         commit->offset = lane->finished;
         lii_kafka_progress_write(k, lane, commit);
         previous = lane;

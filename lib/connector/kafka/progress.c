@@ -1,5 +1,6 @@
 /* progress.c - follows the single records of li_consume, and writes the metadata of its commits. The mapping calls it
  * through lii_consumer_ops, and commit.c for each commit. A lane's list has exactly its unfinished records. */
+#include "base/invariant.h"
 #include "connector/kafka/kafka.h"
 
 enum { FINGERPRINT_BYTES = 4096, READ_BACK_MS = 3000, MISSES_MOST = 5 };
@@ -81,6 +82,7 @@ static const lii_kafka_record *add_gaps(lii_metadata *m, const lii_kafka_lane *l
             continue;
         if (r->offset > lane->progress.newest->offset)
             break;
+        LII_ASSERT(!added || r->offset > added->offset);
         if (!lii_metadata_add(m, gap_of_record(r, m->is_open)))
             return added;
         added = r;
@@ -109,6 +111,8 @@ void lii_kafka_progress_write(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_topic
     lii_metadata *m = k->metadata;
     const lii_kafka_record *last;
 
+    LII_ASSERT(p->n_stored <= p->n_sent && p->n_sent <= p->n_changes);
+    LII_ASSERT(p->n_awaited <= p->n_changes); /* or no record would ever start */
     if (p->newest && p->newest->offset < lane->finished)
         lii_kafka_progress_cover(k, lane, NULL);
     p->is_open = sends_metadata(k) && is_open(k, lane);
