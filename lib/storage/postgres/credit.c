@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/invariant.h"
 #include "storage/postgres/postgres.h"
 
 enum { MOMENT_MS = 100, REFUSED_MS = 30, YIELD_MS = 10 };
@@ -128,6 +129,7 @@ void lii_pg_borrow(void *self, const char *function, uint64_t reserved, uint64_t
     c = living_host(q) ? credit_of(q, function) : NULL;
     if (c && lii_pg_clock_ms() >= c->again_ms) {
         status = ask_for_more(q, c, reserved, timeout_ms, &n);
+        LII_ASSERT(n <= c->next && n <= reserved);
         if (status != LI_OK)
             c->is_doubted = 1;
         if (n > 0) {
@@ -153,6 +155,7 @@ static void give_back(lii_pg *q, lii_pg_credit *c)
     PGresult *result;
     lii_pg_call call;
 
+    LII_ASSERT(q->lending.host != 0); /* 0 marks the free credits */
     if (used < c->held)
         c->held = used;
     c->next = 1;

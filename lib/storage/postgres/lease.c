@@ -19,6 +19,7 @@ li_status lii_pg_slots_reserve_locked(lii_pg *q, size_t n)
         memset(&slots[q->locked.n_slots++], 0, sizeof *slots);
     q->locked.slots = slots;
     q->locked.cap_slots = cap;
+    LII_ASSERT(cap - q->locked.n_slots >= n); /* one doubling is enough for a take */
     return LI_OK;
 }
 
@@ -28,7 +29,9 @@ uint64_t lii_pg_lease_begin_locked(lii_pg *q, lii_pg_event *e, uint64_t until_ms
     lii_pg_lane *lane = &q->locked.lanes[e->header.lane];
     uint32_t i = q->locked.free_slot;
 
+    LII_ASSERT(e->header.lane < q->locked.n_lanes);
     if (i) {
+        LII_ASSERT(!q->locked.slots[i].event);
         q->locked.free_slot = q->locked.slots[i].next;
     } else {
         i = q->locked.n_slots++;
