@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/invariant.h"
 #include "base/log.h"
 #include "trigger/firing.h"
 #include "trigger/swap.h"
@@ -171,10 +172,12 @@ int lii_trigger_is_doubled_locked(const lii_triggers *r, const li_trigger *t)
 
 static void log_removed_triggers(const lii_swap *swap, const char *why)
 {
-    for (const li_trigger *t = swap->removed; t; t = t->next_leaving)
+    for (const li_trigger *t = swap->removed; t; t = t->next_leaving) {
+        LII_ASSERT(t->is_leaving == LII_REPLACED || !t->is_declared);
         if (t->is_leaving == LII_REMOVED || lii_trigger_is_numbered(t))
             lii_log(lii_engine_logger(t->engine), LI_LOG_WARN, "%s: %s the trigger %s of %s, %s", lii_trigger_label(t),
                     t->is_leaving == LII_REMOVED ? "removed" : "replaced", t->id, t->source_arn, why);
+    }
 }
 
 /* ---- finding the stored trigger */
@@ -343,6 +346,7 @@ static li_status plan_declaration(trigger_declaration *d, lii_swap *swap, li_err
 
     if (status != LI_OK)
         return status;
+    LII_ASSERT(!d->group || !old || is_stale_trigger(old)); /* a short call never replaces that of another call */
     if (old)
         lii_swap_remove(swap, old);
     pthread_mutex_lock(&r->locked.lock);
@@ -518,6 +522,7 @@ static li_status run_declaration(trigger_declaration *d, li_error *err)
         lii_free(r->allocator, key);
         return lii_no_memory(err, "a trigger");
     }
+    LII_ASSERT((d->group != NULL) == (d->origin == LII_ORIGIN_NUMBERED));
     d->checksum = lii_trigger_declared(d->kind, &d->spec);
     d->trigger = find_unchanged(d);
     status = d->trigger ? adopt_trigger(d, err) : store_declaration(d, err);
