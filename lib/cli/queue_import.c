@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/os.h"
 #include "cli/queue.h"
 
 #include "base/base64.h"
@@ -41,11 +42,8 @@ typedef struct importer {
 
 static uint64_t now_ms(void *engine)
 {
-    struct timespec now;
-
     (void)engine;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    return lii_os_wall_ms();
 }
 
 static void wake(void *engine, uint32_t lane)

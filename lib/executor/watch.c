@@ -20,10 +20,7 @@
 
 uint64_t lii_watch_now(void)
 {
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * UINT64_C(1000000000) + (uint64_t)now.tv_nsec;
+    return lii_os_now_ns();
 }
 
 void lii_watch_wake(const li_processes *all)

@@ -37,18 +37,12 @@ atomic_uint lii_aws_clock_speed = 1;
 /* Quotas and retention of a service follow real time, so this clock runs even when the engine's clock is virtual. */
 uint64_t lii_aws_now_ms(void)
 {
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return ((uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000) * lii_aws_clock_speed;
+    return lii_os_now_ns() / LI_MS_NS * lii_aws_clock_speed;
 }
 
 uint64_t lii_aws_real_ms(void)
 {
-    struct timespec t;
-
-    clock_gettime(CLOCK_REALTIME, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+    return lii_os_wall_ms();
 }
 
 void lii_aws_sleep(pthread_cond_t *news, pthread_mutex_t *lock, uint64_t until_ms)

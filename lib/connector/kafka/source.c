@@ -3,6 +3,7 @@
 
 #include "base/error.h"
 #include "base/options.h"
+#include "base/os.h"
 #include "connector/access/latest.h"
 #include "connector/kafka/login.h"
 
@@ -28,7 +29,6 @@ static void check_group(const lii_kafka *k)
 static li_status kafka_open(void *self, const li_source_host *host, li_error *err)
 {
     lii_kafka *k = self;
-    struct timespec now;
     li_status status;
 
     if (host->size < offsetof(li_source_host, from) + sizeof(void *) || !host->from)
@@ -44,8 +44,7 @@ static li_status kafka_open(void *self, const li_source_host *host, li_error *er
     if (status != LI_OK)
         return status;
     check_group(k);
-    clock_gettime(CLOCK_REALTIME, &now);
-    k->latest_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    k->latest_ms = lii_os_wall_ms();
     if (lii_source_age_ms(host) < k->latest_ms)
         k->latest_ms -= lii_source_age_ms(host);
     else

@@ -22,10 +22,7 @@ enum {
 
 uint64_t lii_mongo_now_ms(void)
 {
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+    return lii_os_now_ns() / LI_MS_NS;
 }
 
 /* ---- what has arrived */

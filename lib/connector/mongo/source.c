@@ -3,6 +3,7 @@
 #include <lambdainvoke/batch.h>
 
 #include "base/error.h"
+#include "base/os.h"
 #include "connector/access/incident.h"
 #include "connector/access/latest.h"
 #include "connector/mongo/mongo.h"
@@ -17,7 +18,6 @@ static li_status mongo_open(void *self, const li_source_host *host, li_error *er
 {
     lii_mongo *s = self;
     lii_mongo_server *server = s->server;
-    struct timespec now;
     int failed;
 
     if (host->size < offsetof(li_source_host, measure) + sizeof(void *) || !host->state)
@@ -26,8 +26,7 @@ static li_status mongo_open(void *self, const li_source_host *host, li_error *er
     pthread_mutex_lock(&server->lock);
     s->host = host;
     s->told = LI_OK;
-    clock_gettime(CLOCK_REALTIME, &now);
-    s->latest_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    s->latest_ms = lii_os_wall_ms();
     if (lii_source_age_ms(host) < s->latest_ms)
         s->latest_ms -= lii_source_age_ms(host);
     else

@@ -1,4 +1,5 @@
 /* debug_clock.c - the engine's clock under --debug: the real one, except that debug.c can stop it. */
+#include "base/os.h"
 #include "server/runtime/debug.h"
 
 enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000, LOOK_AGAIN_NS = 20 * NS_PER_MS };
@@ -10,17 +11,9 @@ static struct {
     uint64_t lag_ns;     /* while it runs */
 } state = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
-static uint64_t real_ns(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * NS_PER_SECOND + (uint64_t)now.tv_nsec;
-}
-
 static uint64_t read_locked(void)
 {
-    return state.is_stopped ? state.stopped_ns : real_ns() - state.lag_ns;
+    return state.is_stopped ? state.stopped_ns : lii_os_now_ns() - state.lag_ns;
 }
 
 static uint64_t monotonic_ns(void *self)
@@ -45,7 +38,7 @@ static uint64_t wall_ms(void *self)
 static void wait_until(void *self, pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns)
 {
     uint64_t now_ns = monotonic_ns(self);
-    uint64_t end_ns = real_ns();
+    uint64_t end_ns = lii_os_now_ns();
     struct timespec end;
 
     if (deadline_ns == LI_NEVER) {
@@ -71,7 +64,7 @@ void debug_clock_set_stopped(int is_stopped)
     if (is_stopped)
         state.stopped_ns = read_locked();
     else if (state.is_stopped)
-        state.lag_ns = real_ns() - state.stopped_ns;
+        state.lag_ns = lii_os_now_ns() - state.stopped_ns;
     state.is_stopped = is_stopped;
     pthread_mutex_unlock(&state.lock);
 }
@@ -80,7 +73,7 @@ uint64_t debug_clock_get_lag_ms(void)
 {
     uint64_t ns = monotonic_ns(NULL);
 
-    return (real_ns() - ns) / NS_PER_MS;
+    return (lii_os_now_ns() - ns) / NS_PER_MS;
 }
 
 void debug_clock_catch_up(void)

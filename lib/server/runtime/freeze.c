@@ -12,6 +12,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include "base/os.h"
 #include "server/runtime/runtime.h"
 
 enum { DELAY_NS = 1000000, NS_PER_SECOND = 1000000000 };
@@ -67,14 +68,6 @@ int freeze_is_debugger_output(const char *text, size_t len)
 
 /* ---- the environments that are idle, but not frozen yet */
 
-static uint64_t now_ns(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * NS_PER_SECOND + (uint64_t)now.tv_nsec;
-}
-
 /* The timer is never cancelled, so most invocations of a busy function need no system call here. */
 static void set_timer_locked(freeze_queue *queue)
 {
@@ -124,7 +117,7 @@ int freeze_queue_open(freeze_queue *queue)
 
 void freeze_queue_serve(freeze_queue *queue)
 {
-    uint64_t now = now_ns();
+    uint64_t now = lii_os_now_ns();
     uint64_t n_expirations;
 
     pthread_mutex_lock(&queue->lock);
@@ -154,7 +147,7 @@ static void thaw_locked(freezer *f)
 
 static void begin_pause_locked(freezer *f)
 {
-    f->due_ns = now_ns() + DELAY_NS;
+    f->due_ns = lii_os_now_ns() + DELAY_NS;
     if (f->n_short_pauses == SHORT_PAUSES)
         enqueue_locked(f);
     else
@@ -163,7 +156,7 @@ static void begin_pause_locked(freezer *f)
 
 static void end_pause_locked(freezer *f)
 {
-    if (now_ns() >= f->due_ns)
+    if (lii_os_now_ns() >= f->due_ns)
         f->n_short_pauses = 0;
     else if (f->n_short_pauses < SHORT_PAUSES)
         f->n_short_pauses++;

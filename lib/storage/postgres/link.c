@@ -13,10 +13,7 @@
 
 uint64_t lii_pg_clock_ms(void)
 {
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    return lii_os_now_ns() / LI_MS_NS;
 }
 
 /* ---- arguments, in PostgreSQL's binary form: numbers are big-endian */
