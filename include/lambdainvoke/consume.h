@@ -29,7 +29,7 @@ extern "C" {
  * make. The record is settled after LI_OK, and is offered again after any other status. */
 typedef li_status (*li_dead_letter_handler)(void *user, const li_batch_record *record, const char *error);
 
-#define LI_UNLIMITED_ATTEMPTS UINT32_MAX /* for li_consume_options.attempts. Since 0.9 */
+#define LI_UNLIMITED_ATTEMPTS 4294967295u /* for li_consume_options.attempts. Since 0.9 */
 
 /* LI_CONSUME_CIRCUIT_BREAKER limits the load in an outage. When 20 different records have failed without a success between
  * them, the consumer makes at most ten calls a second and counts no attempts, until a record succeeds.
