@@ -421,6 +421,10 @@ test('an SDK that is bundled into a handler gets faults', async () => {
     outfile: join(folder, 'bundle.js')
   })
   const { handler } = require(join(folder, 'bundle.js'))
+  // The first call of the bundle's client does work that the virtual clock does not always wait for.
+  const first = new Engine({ realTime: true })
+  await first.function('f', handler).invoke({ url: first.queue('out').url })
+  await first.close()
   const seen = await collect(
     (engine, _, out) => {
       engine.function('f', handler).send({ url: out.url })
