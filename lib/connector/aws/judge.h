@@ -16,7 +16,7 @@ typedef struct lii_aws_health {
 /* Whether one kind of call works, such as the deletions from a queue or the reads from one shard. It starts zeroed. */
 typedef struct lii_aws_failure {
     uint32_t key;               /* of the failure that the mapping has been told, or 0 */
-    uint64_t first_ms, last_ms; /* client's clock: the failures since the last success; 0: there is none */
+    uint64_t first_ms, last_ms; /* of the failures since the last success, by lii_aws_now_ms; 0: no failure */
 } lii_aws_failure;
 
 /* Sets status, http, code, message and needs_new_key. curl is a CURLcode, and error_type is the header x-amzn-ErrorType
