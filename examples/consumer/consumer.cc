@@ -18,7 +18,7 @@ static const char usage[] =
     "  --attempts N         of a record (default: no limit)\n"
     "  --dead-letters NAME  the topic or queue for bad records\n"
     "  --timeout SECONDS    of one attempt (default: 30)\n"
-    "  --poison VALUE       treat each record that has this value as bad\n";
+    "  --poison VALUE       fail each record that has this value: at once for good, or --attempts times\n";
 
 struct settings {
     lambdainvoke::consume_options options = lambdainvoke::consume_options()
@@ -27,6 +27,7 @@ struct settings {
                                                 .timeout(std::chrono::seconds(30));
     uint32_t workers = 16;
     std::optional<std::string> poison;
+    bool has_attempts = false;
 };
 
 /* no_retry makes a dead letter, and any other exception a retry. */
@@ -34,7 +35,10 @@ static void handle(const lambdainvoke::record &record, const settings &given)
 {
     static std::mutex output;
 
-    if (given.poison && record.value() == *given.poison)
+    const bool is_poison = given.poison && record.value() == *given.poison;
+    if (is_poison && given.has_attempts)
+        throw std::runtime_error("the record is poison");
+    if (is_poison)
         throw lambdainvoke::no_retry("the record is poison");
     const std::lock_guard<std::mutex> lock(output);
     std::cout << record.key() << '\t' << record.value();
@@ -69,6 +73,8 @@ static uint32_t number_of(const std::string &option, const std::string &text)
 
 static void set_option(settings &given, const std::string &option, const std::string &value)
 {
+    if (option == "--attempts")
+        given.has_attempts = true;
     if (option == "--group")
         given.options.group(value);
     else if (option == "--parallel")

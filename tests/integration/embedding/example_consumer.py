@@ -75,13 +75,14 @@ def running(*arguments):
             print(Path(log.name).read_text(), end="")
 
 
-def test_a_poison_record_is_a_dead_letter_and_a_stop_commits():
+def test_a_poison_record_is_a_dead_letter_and_a_stop_commits(*attempts):
     servers = start_cluster([b"book", b"bad", b"lamp"])
-    options = ["--group", "shipping", "--parallel", "64", "--attempts", "2", "--dead-letters", "orders-dead", "--poison", "bad"]
+    options = ["--group", "shipping", "--parallel", "64", *attempts, "--dead-letters", "orders-dead", "--poison", "bad"]
     with running(f"kafka://{servers}", "orders-dead", "--group", "audit", "--timeout", "60") as (dead, _):
         with running(f"kafka://{servers}", "orders", *options) as (out, log):
             wait_until("the good records", lambda: read_lines(out) == ["ann\tbook", "ann\tlamp"])
             assert "the record is poison" in log.read_text()
+            assert ("will be retried" in log.read_text()) == bool(attempts)
         assert committed(servers) == 3
         letter = "ann\tbad\tlambdainvoke-origin=orders-0@1\tlambdainvoke-error=the record is poison"
         letter += r"\tlambdainvoke-time=\d{13}\tlambdainvoke-group=shipping"
@@ -105,4 +106,5 @@ def test_the_scheme_chooses_the_library_and_errors_are_explained():
 
 
 test_a_poison_record_is_a_dead_letter_and_a_stop_commits()
+test_a_poison_record_is_a_dead_letter_and_a_stop_commits("--attempts", "2")
 test_the_scheme_chooses_the_library_and_errors_are_explained()
