@@ -244,6 +244,11 @@ D_BIN := $(DESTDIR)$(BINDIR)
 D_MAN := $(DESTDIR)$(MANDIR)
 D_GUIDE := $(DESTDIR)$(DOCDIR)/guide
 GUIDE_FILES := $(wildcard man/guide/*)
+# The examples that the guides tell a reader of C or C++ to copy. The installed guides link to the installed copies.
+GUIDE_EXAMPLES := backends bootstrap consumer isolated
+D_EXAMPLES := $(DESTDIR)$(DOCDIR)/examples
+EXAMPLE_FILES := $(wildcard $(foreach e,$(GUIDE_EXAMPLES),examples/$(e)/*.[ch] examples/$(e)/*.cc))
+RELINK_EXAMPLES := $(foreach e,$(GUIDE_EXAMPLES),-e 's|\.\./\.\./examples/$(e)/|../examples/$(e)/|g')
 D_UNIT := $(if $(and $(HOST),$(UNITDIR)),$(DESTDIR)$(UNITDIR))
 D_MANS := $(patsubst %,$(D_MAN)/man%,$(sort $(subst .,,$(suffix $(MAN)))))
 # The recipes would take a path with a space as two paths, and create or remove files at both.
@@ -269,6 +274,9 @@ install: libs cmake-files $(HOST) $(CLI) ## install under PREFIX (DESTDIR is put
 	$(if $(CLI),$(Q)install -m 755 $(HOST) $(CLI) $(LAUNCHER) $(D_BIN))
 	$(if $(D_UNIT),$(Q)mkdir -p $(D_UNIT) && sed 's|@BINDIR@|$(BINDIR)|' lib/packaging/lambdainvoked.service > $(D_UNIT)/lambdainvoked.service)
 	$(Q)mkdir -p $(D_GUIDE) && install -m 644 $(GUIDE_FILES) $(D_GUIDE)
+	$(Q)for page in $(filter %.md,$(GUIDE_FILES)); do sed $(RELINK_EXAMPLES) $$page > $(D_GUIDE)/$${page##*/} || exit 1; done
+	$(Q)mkdir -p $(addprefix $(D_EXAMPLES)/,$(GUIDE_EXAMPLES))
+	$(Q)for f in $(EXAMPLE_FILES:examples/%=%); do install -m 644 examples/$$f $(D_EXAMPLES)/$$f || exit 1; done
 	$(Q)for page in $(MAN); do s=$${page##*.}; install -m 644 $$page $(D_MAN)/man$$s || exit 1; \
 	    for f in $$($(call man_links,$$page)); do echo ".so man$$s/$${page##*/}" > $(D_MAN)/man$$s/$$f.$$s; done; done
 
@@ -278,10 +286,11 @@ install-core: ## build and install only the core library, which needs no depende
 uninstall: ## remove what install put there
 	$(Q)rm -f $(patsubst include/%,$(D_INCLUDE)/%,$(HEADERS)) $(patsubst %,$(D_LIB)/%,$(notdir $(CORE_A) $(PARTS_A) $(MERGED_LINKS)) $(SO_NAMES)) \
 	    $(patsubst %,$(D_LIB)/pkgconfig/%,$(PC_NAMES)) $(patsubst $(O)/%,$(D_LIB)/cmake/lambdainvoke/%,$(CMAKE_FILES)) $(D_BIN)/lambdainvoked $(D_BIN)/lambdainvoke $(D_BIN)/lambdainvoke-dev \
-	    $(patsubst %,%/lambdainvoked.service,$(D_UNIT)) $(patsubst man/guide/%,$(D_GUIDE)/%,$(GUIDE_FILES))
+	    $(patsubst %,%/lambdainvoked.service,$(D_UNIT)) $(patsubst man/guide/%,$(D_GUIDE)/%,$(GUIDE_FILES)) $(EXAMPLE_FILES:examples/%=$(D_EXAMPLES)/%)
 	$(Q)for page in $(MAN); do s=$${page##*.}; rm -f $(D_MAN)/man$$s/$${page##*/}; \
 	    for f in $$($(call man_links,$$page)); do rm -f $(D_MAN)/man$$s/$$f.$$s; done; done
-	@rmdir $(D_INCLUDE)/lambdainvoke/contract $(D_INCLUDE)/lambdainvoke $(D_LIB)/cmake/lambdainvoke $(D_LIB)/cmake $(D_GUIDE) $(DESTDIR)$(DOCDIR) 2>/dev/null || true
+	@rmdir $(D_INCLUDE)/lambdainvoke/contract $(D_INCLUDE)/lambdainvoke $(D_LIB)/cmake/lambdainvoke $(D_LIB)/cmake $(D_GUIDE) \
+	    $(addprefix $(D_EXAMPLES)/,$(GUIDE_EXAMPLES)) $(D_EXAMPLES) $(DESTDIR)$(DOCDIR) 2>/dev/null || true
 	@case '$(DESTDIR)$(PREFIX)' in /usr|/usr/local) ;; *) rmdir $(D_UNIT) $(patsubst %/,%,$(dir $(D_UNIT))) $(D_INCLUDE) $(D_LIB)/pkgconfig $(D_LIB) $(D_BIN) \
 	    $(D_MANS) $(D_MAN) $(DESTDIR)$(PREFIX)/share/doc $(DESTDIR)$(PREFIX)/share 2>/dev/null || true ;; esac
 	@[ -z '$(DESTDIR)' ] || (cd '$(DESTDIR)' && rmdir -p $(PREFIX:/%=%)) 2>/dev/null || true
