@@ -1,4 +1,4 @@
-/* keeper.h - what keeper.c calls around a heartbeat. */
+/* keeper.h - the functions that only keeper.c, hosts.c and upkeep.c share. */
 #ifndef LII_STORAGE_POSTGRES_KEEPER_H
 #define LII_STORAGE_POSTGRES_KEEPER_H
 

@@ -14,7 +14,8 @@
  *   take_round.c   all takes that wait become one transaction
  *   take.c, lease.c, list.c   events are leased, read and listed
  *   jobs.c     events by state, and the index of failed ones
- *   lanes.c    lanes, and what is in them
+ *   quarantine.c, export.c   events with a wrong checksum, and the export as JSON lines
+ *   lanes.c, due.c   lanes, their counts, and the age of their oldest due event
  *   keeper.c   heartbeats, with hosts.c for dead hosts and upkeep.c for maintenance
  *   pulse.c    heartbeats while the keeper waits for a slow query
  *   excuse.c   events of a process that stops or was paused do not count as crashes
@@ -698,7 +699,6 @@ li_status lii_pg_take_id(void *self, uint32_t number, const li_id *id, uint64_t 
 uint64_t lii_pg_next_due(void *self, uint32_t number);
 void lii_pg_each(void *self, uint32_t number,
                  int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased), void *user);
-void lii_pg_lease_end_locked(lii_pg *q, lii_pg_event *e); /* unlinks e and frees its slot */
 /* Runs a query with the arguments of lii_pg_add_free appended. The caller holds take.lock. */
 li_status lii_pg_ask_free(lii_pg *q, lii_pg_call *call, PGresult **result);
 uint32_t lii_pg_id_of_lane(lii_pg *q, uint32_t number); /* its ID in the database; 0: none */
@@ -717,23 +717,27 @@ uint64_t lii_pg_oldest_due(void *self, uint32_t number);
 /* ---- lease.c */
 li_status lii_pg_slots_reserve_locked(lii_pg *q, size_t n);
 uint64_t lii_pg_lease_begin_locked(lii_pg *q, lii_pg_event *e, uint64_t until_ms); /* needs a reserved slot */
+void lii_pg_lease_end_locked(lii_pg *q, lii_pg_event *e);                          /* unlinks e and frees its slot */
 void lii_pg_lease_fill(const lii_pg_event *e, uint64_t token, li_lease *lease);
 size_t lii_pg_take_expired_locked(lii_pg *q, lii_pg_lane *lane, uint64_t now_ms, uint64_t until_ms, size_t max,
                                   li_lease *leases);
 
 /* ---- queue.c */
-li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *number);
 void lii_pg_count_put_locked(lii_pg *q, const lii_pg_request *r);
-void lii_pg_leave_locked(lii_pg *q, const li_event_header *h); /* subtracts the event from the counts */
 void lii_pg_note(lii_pg *q, int32_t what, const li_id *id, const char *lane, const char *why);
 extern const li_queue_ops lii_pg_queue_ops;
-lii_quarantine lii_pg_quarantine(lii_pg *q); /* quarantine.c */
+
+/* ---- quarantine.c */
+lii_quarantine lii_pg_quarantine(lii_pg *q);
 
 /* ---- lanes.c; functions that run a query need keep.lock */
+li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *number);
+void lii_pg_leave_locked(lii_pg *q, const li_event_header *h); /* subtracts the event from the counts */
 uint32_t lii_pg_number_of_locked(const lii_pg *q, uint64_t id);
 li_status lii_pg_know_lane_locked(lii_pg *q, uint64_t id, li_slice name);
-int lii_pg_tell_lane(lii_pg *q, uint32_t number); /* returns 1 if the lane was new to the engine */
-li_status lii_pg_count(lii_pg *q, li_error *err); /* also finds the lanes that other hosts have created */
+li_status lii_pg_lanes_load(lii_pg *q, li_error *err); /* loads lanes, counts and idempotency keys, on keep */
+int lii_pg_tell_lane(lii_pg *q, uint32_t number);      /* returns 1 if the lane was new to the engine */
+li_status lii_pg_count(lii_pg *q, li_error *err);      /* also finds the lanes that other hosts have created */
 void lii_pg_count_beside(lii_pg *q); /* starts or polls a count on its own connection, so heartbeats go on */
 void lii_pg_recount(lii_pg *q);      /* before events are refused; without any lock */
 /* Parts of a heartbeat: each is a call, and a function that reads its result. */
@@ -744,12 +748,13 @@ li_status lii_pg_read_keys(lii_pg *q, const PGresult *result, uint64_t asked_ms)
 void lii_pg_few_counts_call(lii_pg *q, lii_pg_call *call);
 void lii_pg_read_few_counts(lii_pg *q, const PGresult *result);
 
-/* ---- keeper.c and hosts.c */
-enum { LII_PG_BEATS = 5 }; /* heartbeats in a TTL */
+/* ---- hosts.c; keeper.h has its other functions */
 li_status lii_pg_host_begin(lii_pg *q, li_error *err);
 void lii_pg_host_end(lii_pg *q);
+
+/* ---- keeper.c */
+enum { LII_PG_BEATS = 5 };   /* heartbeats in a TTL */
 void lii_pg_beat(lii_pg *q); /* a heartbeat and upkeep, if due; called by the keeper or a driven engine */
-li_status lii_pg_lanes_load(lii_pg *q, li_error *err); /* loads lanes, counts and idempotency keys, on keep */
 li_status lii_pg_ask_keep(lii_pg *q, const lii_pg_call *call, PGresult **result, li_error *err);
 li_status lii_pg_check(void *self, li_error *err);
 const char *lii_pg_keep_text(lii_pg *q, li_slice why);                 /* with keep.lock */
