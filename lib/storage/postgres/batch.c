@@ -323,7 +323,8 @@ static int is_shared(lii_pg *q, li_slice table)
     return 0;
 }
 
-/* Adds the writes that extend the history of a durable execution, which several hosts may try at the same time. */
+/* Adds the writes that have a row which must be new (LII_ROW_IS_NEW), such as the next entry of a durable execution's
+ * history. If several hosts insert that row, only the first one's write is applied. */
 static li_status add_appends(lii_pg *q, lii_pg_batch *b)
 {
     lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_WRITE);

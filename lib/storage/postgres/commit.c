@@ -30,7 +30,7 @@ void lii_pg_changed_locked(lii_pg *q, lii_pg_event *e)
         pthread_cond_broadcast(&q->work);
 }
 
-/* ---- written, or not */
+/* ---- writing a batch */
 
 /* Whether the result is that of a statement for which the batch's lock timeout has expired. */
 static int is_blocked(const lii_pg_batch *b, const PGresult *result)
@@ -392,7 +392,7 @@ static li_status write_batch(lii_pg *q, lii_pg_batch *b)
     return status;
 }
 
-/* ---- answered */
+/* ---- settling requests and changes */
 
 /* An event in the lane is due at due_ms. Moves next_due and the start of the next take back to include it. */
 static void lower_locked(const lii_pg *q, lii_pg_lane *lane, uint64_t due_ms, int is_new)

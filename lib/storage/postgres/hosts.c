@@ -2,7 +2,7 @@
  *
  * Each heartbeat increments a counter in the host's row. A host declares another dead only if it has seen that counter
  * unchanged for a whole TTL, on an uninterrupted connection, because all hosts look dead after a restart of the database.
- * A host that was declared dead takes no event until it has a new ID. */
+ * A host that was declared dead takes no event until it has a new number. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -156,7 +156,7 @@ void lii_pg_host_end(lii_pg *q)
     pthread_mutex_unlock(&q->keep.lock);
 }
 
-/* ---- the others */
+/* ---- detecting dead hosts */
 
 static lii_pg_watched *watched(lii_pg *q, uint64_t id)
 {

@@ -75,7 +75,7 @@ void lii_pg_add_id(lii_pg *q, lii_pg_call *call, const li_id *id)
     pthread_mutex_unlock(&q->lock);
 }
 
-/* ---- questions */
+/* ---- lookups */
 
 li_status lii_pg_find_unique(void *self, const char *lane, li_slice key, li_id *id)
 {

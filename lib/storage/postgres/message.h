@@ -19,7 +19,7 @@
 #include "storage/postgres/postgres.h"
 
 enum {
-    LII_PG_SKEW_MS = 2000, /* keeper.c tolerates clocks that are this far apart */
+    LII_PG_SKEW_MS = 2000, /* two hosts' estimates of the database's clock may be this far apart */
     LII_PG_DEDUP_MS = 300000,
     LII_PG_MESSAGE_ARRAYS = 17,
     LII_PG_QUEUE_NAME = 96

@@ -70,8 +70,8 @@ enum {
     LII_PG_PATIENCE_MS = 10000, /* a commit is retried for so long before its callers get an error */
     LII_PG_AGAIN_MS = 100,      /* the pause between two tries */
     LII_PG_CHANGES_MS = 1000,   /* the pause before failed changes are retried, if no caller waits */
-    LII_PG_FOLLOW_MS = 5000,    /* a statement of follow.c is waited for so long */
-    LII_PG_FAILURE_MS = 30000,  /* the check then forgets a failure, which may have stopped the traffic */
+    LII_PG_FOLLOW_MS = 5000,    /* the timeout for a response in follow.c */
+    LII_PG_FAILURE_MS = 30000,  /* the storage check forgets a failure after so long, as no write may follow */
     LII_PG_LOCKED_MS = 30000,   /* a write waits so long for a locked table */
     LII_PG_LOST_TAKES = 64,
     LII_PG_TOLD = 32,
@@ -164,7 +164,7 @@ void lii_pg_disconnect(lii_pg_link *link);
 /* Sends one transaction without waiting for its results. */
 void lii_pg_send(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_t n);
 int lii_pg_is_error(const PGresult *result, const char *sqlstate);
-uint64_t lii_pg_silent_ms(lii_pg *q); /* for how long the keeper has had no answer */
+uint64_t lii_pg_silent_ms(lii_pg *q); /* for how long the keeper has had no response */
 uint64_t lii_pg_clock_ms(void);       /* monotonic */
 
 /* ---- dial.c */
@@ -399,7 +399,7 @@ struct lii_pg {
 
     atomic_int owes_interruptions; /* excuse.c */
     atomic_int suspects_lock;      /* a statement had a lock timeout (stall.c) */
-    atomic_int was_denied;         /* a statement was, and stall.c has not yet seen all privileges */
+    atomic_int was_denied;         /* a statement lacked a privilege, and stall.c has not yet found it granted */
     atomic_ullong generation;      /* grows when the database was read-only or silent; older connections are replaced */
 
     lii_pg_link commit;   /* for the thread that has the turn */

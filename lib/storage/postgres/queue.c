@@ -52,7 +52,7 @@ static void queue_lanes(void *self, void (*each)(void *user, uint32_t lane, cons
     }
 }
 
-/* ---- in */
+/* ---- putting events */
 
 static li_status check_room_locked(lii_pg *q, const li_queue_event *events, size_t n, uint64_t bytes, li_error *err)
 {
@@ -177,7 +177,7 @@ static li_status queue_put(void *self, const li_queue_event *events, size_t n, l
     return status;
 }
 
-/* ---- what becomes of a lease */
+/* ---- operations on leased events */
 
 static lii_pg_event *find_locked(lii_pg *q, uint64_t token)
 {
@@ -382,7 +382,7 @@ static void queue_stats(void *self, uint32_t number, li_queue_stats *stats)
     lii_options_write(stats, &s, sizeof s);
 }
 
-/* ---- the beginning and the end */
+/* ---- opening and closing */
 
 static void tell_safety(lii_pg *q)
 {

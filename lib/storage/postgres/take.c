@@ -184,7 +184,7 @@ li_status lii_pg_lease_all_locked(lii_pg *q, lii_pg_event **events, size_t n, ui
     return status;
 }
 
-/* ---- one of them, and what waits */
+/* ---- taking an event by its ID */
 
 /* Runs one query, with the arguments of lii_pg_add_free appended. The caller holds take.lock, and clears *result. */
 li_status lii_pg_ask_free(lii_pg *q, lii_pg_call *call, PGresult **result)
