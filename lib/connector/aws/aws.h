@@ -194,7 +194,7 @@ li_status lii_sqs_source_make(const lii_aws_endpoint *endpoint, const lii_arn *a
 li_status lii_shards_source_make(const lii_aws_endpoint *endpoint, const char *whole, const lii_arn *arn,
                                  li_source *source);
 
-/* ---- ask.c: as li_part has it */
+/* ---- ask.c: li_part.ask */
 li_status lii_aws_ask(const li_endpoint *endpoint, li_slice region, li_slice action, li_slice body,
                       const li_writer *answer, li_error *err);
 

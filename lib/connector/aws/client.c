@@ -62,7 +62,7 @@ int lii_aws_wait(const lii_aws_endpoint *e, pthread_cond_t *news, pthread_mutex_
     return 1;
 }
 
-/* ---- lists of the thread */
+/* ---- the thread's lists of requests */
 
 static void put(lii_aws_request **list, lii_aws_request *r)
 {
@@ -381,7 +381,7 @@ static void *client_main(void *argument)
     }
 }
 
-/* ---- for others */
+/* ---- the functions that other files call */
 
 lii_aws *lii_aws_new(const li_allocator *allocator)
 {

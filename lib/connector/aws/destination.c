@@ -91,7 +91,7 @@ static void delivered(lii_aws_request *r)
     lii_free(allocator, d);
 }
 
-/* ---- attributes: those that queues and topics show, and the trace, which is a queue's own */
+/* ---- message attributes */
 
 static void write_attribute(lii_json_writer *w, li_slice name, li_slice type, li_slice value)
 {

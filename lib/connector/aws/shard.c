@@ -104,7 +104,7 @@ static void check_stream_locked(lii_aws_shard *shard)
     shard->created_ms = shard->source->created_ms;
 }
 
-/* ---- an answer */
+/* ---- reading a response */
 
 static void fix(const lii_buf *text, li_slice *s)
 {

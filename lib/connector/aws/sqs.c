@@ -448,7 +448,7 @@ static void sqs_close(void *self)
     pthread_mutex_unlock(&s->lock);
 }
 
-/* Until the next fetch, all messages that arrive are returned to the queue (ESM-24). */
+/* Until the next fetch, arriving messages go to another source (pass_on) or back to the queue (ESM-24). */
 static void sqs_stop(void *self, const li_source_lane *lane)
 {
     lii_sqs_source *s = self;

@@ -161,7 +161,8 @@ void lii_sqs_consumer_release(void *consumer);
 extern const li_destination_ops lii_sqs_letters;        /* self is the consumer */
 void lii_sqs_letters_check(lii_sqs_consumer *consumer); /* once, when the source is opened */
 
-/* ---- sqs_event.c: pure. LI_E_JSON: it is no answer of SQS */
+/* ---- sqs_event.c */
+/* Returns LI_E_JSON if the text is not a valid response to ReceiveMessage. */
 li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, const li_allocator *allocator,
                         lii_sqs_reception *all);
 

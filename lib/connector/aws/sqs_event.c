@@ -24,7 +24,7 @@ static void member_or_empty(lii_json_writer *w, const char *name, lii_json_value
         lii_json_member_string(w, name, "", 0);
 }
 
-/* The attributes that every message has come first. Others than those listed, such as the queue's own, are left out. */
+/* The attributes that every message has come first. Unlisted ones, such as the queue's own, are left out. */
 static void write_attributes(lii_json_writer *w, lii_json_value attributes)
 {
     static const char *const order[] = {

@@ -451,7 +451,7 @@ li_status lii_shards_describe(const lii_shard_source *s, const li_source_lane *l
     return out->write(out->self, text, (size_t)len);
 }
 
-/* ---- made */
+/* ---- creating a source */
 
 li_status lii_shards_source_make(const lii_aws_endpoint *endpoint, const char *whole, const lii_arn *arn,
                                  li_source *source)

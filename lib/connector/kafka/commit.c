@@ -261,7 +261,7 @@ void lii_kafka_commit_now(lii_kafka *k)
         if (!list)
             list = rd_kafka_topic_partition_list_new(1);
         commit = rd_kafka_topic_partition_list_add(list, lane->topic->name, lane->partition);
-        LII_ASSERT(!lane->first || lane->finished <= lane->first->resume_at); /* it passes no unfinished record */
+        LII_ASSERT(!lane->first || lane->finished <= lane->first->resume_at); /* no unfinished record is skipped */
         commit->offset = lane->finished;
         lii_kafka_progress_write(k, lane, commit);
         previous = lane;

@@ -5,8 +5,8 @@
 
 /* With AVX2, each step encodes 24 bytes. A shuffle puts three input bytes into each 32-bit element, and multiplications
  * shift their four 6-bit values into separate bytes. Each value then becomes a character by adding the offset of its
- * range: A-Z, a-z, 0-9, + or /. write_many returns the number of bytes that it has encoded. It leaves a rest, because
- * each step reads 28 bytes. */
+ * range: A-Z, a-z, 0-9, + or /. write_many returns the number of bytes that it has encoded. It leaves the last bytes to
+ * put_rest, because each step reads 28. */
 #if defined __x86_64__ && defined __GNUC__
 #include <immintrin.h>
 

@@ -279,7 +279,7 @@ void lii_kafka_left(lii_kafka *k, lii_kafka_lane *lane)
     answer_group(k);
 }
 
-/* ---- news */
+/* ---- librdkafka's events */
 
 /* A static member gets its old partitions back without a rebalance, even if its one topic has changed. */
 static rd_kafka_topic_partition_list_t *list_subscribed(const lii_kafka *k, const rd_kafka_topic_partition_list_t *all)
@@ -373,7 +373,7 @@ void lii_kafka_serve(lii_kafka *k)
     lii_kafka_check_health(k);
 }
 
-/* ---- in and out */
+/* ---- joining and leaving */
 
 /* Events name the brokers that were looked up. */
 static void show_brokers(lii_kafka *k)

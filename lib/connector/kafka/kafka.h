@@ -441,7 +441,7 @@ void lii_kafka_start_offset_end(lii_kafka *k);  /* also frees the result */
 /* Writes base64 like lii_base64, into a buffer that must be large enough. Returns the end of the output. */
 char *lii_kafka_digits(char *at, const char *data, size_t len);
 
-/* ---- event.c: the bytes of events, and what filters and failure records say */
+/* ---- event.c: encodes records for events, filters and failure records */
 size_t lii_kafka_headers_size(const lii_kafka_record *record);
 size_t lii_kafka_size(void *self, const li_item *item);
 li_status lii_kafka_encode(void *self, const li_item *const *items, size_t n, const li_writer *out);

@@ -330,7 +330,7 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
     return source_new(all, c, engine, &o, properties, source, err);
 }
 
-/* ---- the part */
+/* ---- connecting the endpoints */
 
 /* This also checks the settings of the first endpoint. */
 static li_status create_usual_producer(clusters *all, li_error *err)

@@ -201,7 +201,7 @@ static void kafka_backlog(void *self, const li_source_lane *like, li_source_back
     lii_kafka_lag_describe(self, lane, backlog);
 }
 
-/* ---- what is finished */
+/* ---- finished records */
 
 static li_status kafka_commit(void *self, const li_source_lane *like, const char *position, size_t len)
 {
