@@ -23,7 +23,7 @@ int lii_destination_is_skipped(const lii_target_entry *entry); /* it is a callba
 li_status lii_local_queues_keep(li_engine *engine, const li_store_ops *store, void *self); /* before there are any */
 void lii_resources_free(li_engine *engine);
 
-/* ---- sender.c; extend.h has its other functions */
+/* ---- sender.c; extend/sending.h has its other functions */
 
 /* Counts, journals and logs that a record is lost. lane and starts describe its event, for the journal. */
 void lii_record_discarded(li_engine *engine, const li_record *record, const char *lane, uint32_t starts, uint32_t n_attempts,

@@ -4,6 +4,8 @@
 
 #include <lambdainvoke/lambdainvoke.h>
 
+struct lii_loss;
+
 /* The test kit of an engine (lib/kit). enter precedes each handler and init, and leave follows it. If enter returns 0, the attempt fails
  * without either. */
 typedef struct lii_harness {
