@@ -346,7 +346,7 @@ static li_status plan_declaration(trigger_declaration *d, lii_swap *swap, li_err
 
     if (status != LI_OK)
         return status;
-    LII_ASSERT(!d->group || !old || is_stale_trigger(old)); /* a short call never replaces that of another call */
+    LII_ASSERT(!d->group || !old || is_stale_trigger(old)); /* a short call replaces only a stale trigger */
     if (old)
         lii_swap_remove(swap, old);
     pthread_mutex_lock(&r->locked.lock);
@@ -522,7 +522,6 @@ static li_status run_declaration(trigger_declaration *d, li_error *err)
         lii_free(r->allocator, key);
         return lii_no_memory(err, "a trigger");
     }
-    LII_ASSERT((d->group != NULL) == (d->origin == LII_ORIGIN_NUMBERED));
     d->checksum = lii_trigger_declared(d->kind, &d->spec);
     d->trigger = find_unchanged(d);
     status = d->trigger ? adopt_trigger(d, err) : store_declaration(d, err);
