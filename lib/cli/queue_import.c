@@ -5,12 +5,11 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#include "base/os.h"
 #include "cli/queue.h"
 
 #include "base/base64.h"
+#include "base/os.h"
 #include "base/slice.h"
 #include "base/table.h"
 #include "base/tail.h"

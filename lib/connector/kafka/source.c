@@ -1,6 +1,4 @@
 /* source.c - creates the source that a mapping uses to read from Kafka, and implements its li_source_ops. */
-#include <time.h>
-
 #include "base/error.h"
 #include "base/options.h"
 #include "base/os.h"
