@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/empty_methods.h"
 #include "base/random.h"
 #include "json/scan.h"
 #include "json/write.h"
@@ -483,14 +484,6 @@ static li_status sqs_lanes(void *self, li_source_lane *lanes, size_t max, size_t
     return LI_OK;
 }
 
-static li_status sqs_start(void *self, const li_source_lane *lane, const li_source_position *from)
-{
-    (void)self;
-    (void)lane;
-    (void)from;
-    return LI_OK;
-}
-
 static void give_item(const lii_sqs_source *s, li_item *item, lii_sqs_received *m)
 {
     memset(item, 0, sizeof *item);
@@ -645,7 +638,7 @@ static const li_source_traits fifo_traits = { .size = sizeof fifo_traits,
                                               .window_from = LI_WINDOW_FROM_RECORD };
 
 #define METHODS                                                                                                                      \
-    .size = sizeof(li_source_ops), .version = 1, .name = "sqs", .open = sqs_open, .lanes = sqs_lanes, .start = sqs_start,             \
+    .size = sizeof(li_source_ops), .version = 1, .name = "sqs", .open = sqs_open, .lanes = sqs_lanes, .start = lii_start_nothing,     \
     .fetch = sqs_fetch, .encoded_size = lii_sqs_encoded_size, .encode = lii_sqs_encode, .settle = sqs_settle,                         \
     .release = sqs_release, .next_ready_ms = sqs_next_ready_ms, .stop = sqs_stop, .close = sqs_close, .free = sqs_free,               \
     .data = &lii_sqs_data, .view = lii_sqs_view, .read = sqs_read_record, .backlog = lii_sqs_backlog

@@ -359,19 +359,6 @@ void lii_shards_backlog(void *self, const li_source_lane *lane, li_source_backlo
     pthread_mutex_unlock(&s->lock);
 }
 
-/* A stream has checkpoints instead, so there is nothing to settle. */
-li_status lii_shards_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
-                            uint64_t delay_ms)
-{
-    (void)self;
-    (void)lane;
-    (void)items;
-    (void)n;
-    (void)how;
-    (void)delay_ms;
-    return LI_OK;
-}
-
 void lii_shards_close(void *self)
 {
     lii_shard_source *s = self;

@@ -16,6 +16,7 @@
 
 #include <lambdainvoke/batch.h>
 
+#include "base/empty_methods.h"
 #include "connector/access/incident.h"
 #include "connector/aws/judge.h"
 #include "json/write.h"
@@ -171,8 +172,6 @@ li_status lii_shards_start(void *self, const li_source_lane *lane, const li_sour
 li_status lii_shards_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch);
 size_t lii_shards_encoded_size(void *self, const li_item *item);
 li_status lii_shards_encode(void *self, const li_item *const *items, size_t n, const li_writer *out);
-li_status lii_shards_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
-                            uint64_t delay_ms);
 li_status lii_shards_read(void *self, const li_item *item, li_batch_record *record, li_record_taker take, void *user);
 void lii_shards_release(void *self, li_fetch *fetch);
 void lii_shards_stop(void *self, const li_source_lane *lane);
@@ -190,7 +189,7 @@ void lii_shards_keep(lii_buf *to, lii_json_value text); /* unescapes; `to` is em
 #define LII_SHARDS_METHODS                                                                                                         \
     .size = sizeof(li_source_ops), .version = 1, .caps = LI_SOURCE_SHARDED | LI_SOURCE_GROUPS | LI_SOURCE_DATES, .open = lii_shards_open,             \
     .lanes = lii_shards_lanes, .start = lii_shards_start, .fetch = lii_shards_fetch, .encoded_size = lii_shards_encoded_size,       \
-    .encode = lii_shards_encode, .settle = lii_shards_settle, .release = lii_shards_release, .stop = lii_shards_stop,               \
+    .encode = lii_shards_encode, .settle = lii_settle_nothing, .release = lii_shards_release, .stop = lii_shards_stop,              \
     .close = lii_shards_close, .free = lii_shards_free, .backlog = lii_shards_backlog, .read = lii_shards_read
 
 #endif

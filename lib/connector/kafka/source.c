@@ -1,4 +1,5 @@
 /* source.c - creates the source that a mapping uses to read from Kafka, and implements its li_source_ops. */
+#include "base/empty_methods.h"
 #include "base/error.h"
 #include "base/options.h"
 #include "base/os.h"
@@ -215,18 +216,6 @@ static li_status kafka_commit(void *self, const li_source_lane *like, const char
     return LI_OK;
 }
 
-static li_status kafka_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
-                              int32_t how, uint64_t delay_ms)
-{
-    (void)self;
-    (void)lane;
-    (void)items;
-    (void)n;
-    (void)how;
-    (void)delay_ms;
-    return LI_OK; /* progress is recorded by committing offsets */
-}
-
 /* ---- creating a source */
 
 static const li_source_ops ops = { .size = sizeof ops,
@@ -239,7 +228,7 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .fetch = kafka_fetch,
                                    .encoded_size = lii_kafka_size,
                                    .encode = lii_kafka_encode,
-                                   .settle = kafka_settle,
+                                   .settle = lii_settle_nothing,
                                    .commit = kafka_commit,
                                    .release = kafka_release,
                                    .stop = kafka_stop,

@@ -2,6 +2,7 @@
  * (ESM-160..164). */
 #include <lambdainvoke/batch.h>
 
+#include "base/empty_methods.h"
 #include "base/error.h"
 #include "base/os.h"
 #include "connector/access/incident.h"
@@ -228,18 +229,6 @@ static void mongo_release(void *self, li_fetch *fetch)
     fetch->n = 0;
 }
 
-static li_status mongo_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n,
-                              int32_t how, uint64_t delay_ms)
-{
-    (void)self;
-    (void)lane;
-    (void)items;
-    (void)n;
-    (void)how;
-    (void)delay_ms;
-    return LI_OK; /* checkpoints say it */
-}
-
 /* The server does not say how many changes follow, so their number is known only while the thread reads at the end. */
 static void mongo_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog)
 {
@@ -325,7 +314,7 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .fetch = mongo_fetch,
                                    .encoded_size = mongo_encoded_size,
                                    .encode = mongo_encode,
-                                   .settle = mongo_settle,
+                                   .settle = lii_settle_nothing,
                                    .release = mongo_release,
                                    .backlog = mongo_backlog,
                                    .stop = mongo_stop,

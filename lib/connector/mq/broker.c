@@ -165,14 +165,6 @@ li_status lii_broker_lanes(void *self, li_source_lane *lanes, size_t max, size_t
     return LI_OK;
 }
 
-li_status lii_broker_start(void *self, const li_source_lane *lane, const li_source_position *from)
-{
-    (void)self;
-    (void)lane;
-    (void)from;
-    return LI_OK;
-}
-
 void lii_broker_stopped(const lii_broker *b, int was_lost)
 {
     if (was_lost)

@@ -12,6 +12,7 @@
 #include <lambdainvoke/sources.h>
 
 #include "base/buf.h"
+#include "base/empty_methods.h"
 #include "base/slice.h"
 #include "connector/access/access.h"
 
@@ -66,14 +67,13 @@ void lii_broker_stopped(const lii_broker *b, int was_lost);
 /* Members of the table; self begins with a lii_broker. */
 li_status lii_broker_open(void *self, const li_source_host *host, li_error *err);
 li_status lii_broker_lanes(void *self, li_source_lane *lanes, size_t max, size_t *n);
-li_status lii_broker_start(void *self, const li_source_lane *lane, const li_source_position *from);
 size_t lii_broker_encoded_size(void *self, const li_item *item);
 li_status lii_broker_view(void *self, const li_item *item, const li_writer *out, li_slice data[2]);
 extern const li_source_data lii_broker_data;
 extern const li_source_traits lii_broker_traits;
 #define LII_BROKER_METHODS                                                                                                        \
     .size = sizeof(li_source_ops), .version = 1, .caps = LI_SOURCE_REVOKES | LI_SOURCE_OWN_POSITION | LI_SOURCE_DATES, .open = lii_broker_open,     \
-    .start = lii_broker_start, .encoded_size = lii_broker_encoded_size, .data = &lii_broker_data,      \
+    .start = lii_start_nothing, .encoded_size = lii_broker_encoded_size, .data = &lii_broker_data,      \
     .view = lii_broker_view, .traits = &lii_broker_traits
 
 /* ---- message.c: an object each in the event, whose data are in base64 behind all else that it has */

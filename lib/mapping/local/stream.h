@@ -8,6 +8,7 @@
 #ifndef LII_MAPPING_LOCAL_STREAM_H
 #define LII_MAPPING_LOCAL_STREAM_H
 
+#include "base/empty_methods.h"
 #include "mapping/mapping.h"
 
 enum { LII_SHARDS_MAX = 1000, LII_STREAM_DATA_MAX = 10485760 };
@@ -175,8 +176,6 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
 li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch);
 void lii_reader_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog);
 void lii_reader_release(void *self, li_fetch *fetch);
-li_status lii_reader_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
-                            uint64_t delay_ms);
 lii_shard *lii_reader_shard(const li_local_stream *stream, const li_source_lane *lane);
 size_t lii_reader_encoded_size(void *self, const li_item *item);
 li_status lii_reader_encode(void *self, const li_item *const *items, size_t n, const li_writer *out);

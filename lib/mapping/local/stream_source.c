@@ -416,19 +416,6 @@ li_status lii_reader_describe(void *self, const li_source_lane *lane, const li_i
     return out->write(out->self, text, (size_t)len);
 }
 
-/* The records of a stream are not settled one by one. Mappings keep checkpoints instead. */
-li_status lii_reader_settle(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, int32_t how,
-                            uint64_t delay_ms)
-{
-    (void)self;
-    (void)lane;
-    (void)items;
-    (void)n;
-    (void)how;
-    (void)delay_ms;
-    return LI_OK;
-}
-
 static const li_source_data filtered = { sizeof filtered, { "data", NULL }, LI_FILTER_OBJECT, 0u };
 
 static const li_source_traits traits = { .size = sizeof traits,
@@ -449,7 +436,7 @@ static const li_source_ops ops = { .size = sizeof ops,
                                    .fetch = lii_reader_fetch,
                                    .encoded_size = lii_reader_encoded_size,
                                    .encode = lii_reader_encode,
-                                   .settle = lii_reader_settle,
+                                   .settle = lii_settle_nothing,
                                    .release = lii_reader_release,
                                    .backlog = lii_reader_backlog,
                                    .close = lii_reader_close,
