@@ -18,7 +18,7 @@ static const char usage[] =
     "  --attempts N         of a record (default: no limit)\n"
     "  --dead-letters NAME  the topic or queue for bad records\n"
     "  --timeout SECONDS    of one attempt (default: 30)\n"
-    "  --poison VALUE       fail each record that has this value: at once for good, or --attempts times\n";
+    "  --poison VALUE       fail each record that has this value; it is retried only with --attempts\n";
 
 struct settings {
     lambdainvoke::consume_options options = lambdainvoke::consume_options()
