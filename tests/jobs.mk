@@ -202,7 +202,9 @@ run_jobs = results=$$(mktemp -d) || exit; trap 'rm -rf "$$results"' EXIT; status
 
 # T=list prints the jobs instead.
 LISTED_GROUPS := quick project programs servers integration packages guides nightly
-list_jobs = $(foreach group,$(LISTED_GROUPS),printf '\nT=%s\n' $(group); echo $(sort $(NAMED_$(group))) | fold -s -w 116 | sed 's/^/    /';)
+UNGROUPED_JOBS = $(filter-out $(foreach group,$(LISTED_GROUPS),$(NAMED_$(group))),$(GROUP_all) $(SMOKE_JOB))
+list_group = printf '\n%s\n' '$(1)'; echo $(sort $(2)) | fold -s -w 116 | sed 's/^/    /';
+list_jobs = $(foreach group,$(LISTED_GROUPS),$(call list_group,T=$(group),$(NAMED_$(group)))) $(call list_group,In no group,$(UNGROUPED_JOBS))
 run_or_list = $(if $(filter list,$(T)),$(list_jobs),$(call run_jobs,$(call chosen,$(1))))
 
 .PHONY: check check-integration check-servers check-brokers check-packages check-released check-guides check-outside check-all
