@@ -190,6 +190,7 @@ class Child:
 LI_Z = c_size_t(-1)
 LI_E_NOT_FOUND = -5
 LI_E_BUSY = -12
+LI_TRIGGER_DECLARED = 2
 
 
 class Slice(ctypes.Structure):
@@ -207,7 +208,8 @@ class EventConfig(ctypes.Structure):
 
 
 class TriggerSpec(ctypes.Structure):
-    _fields_ = [("size", c_size_t), ("kind", Slice), ("function", Slice), ("id", Slice), ("options", Slice)]
+    _fields_ = [("size", c_size_t), ("kind", Slice), ("function", Slice), ("id", Slice), ("options", Slice),
+                ("is_disabled", c_int32), ("flags", c_uint32)]
 
 
 def call(function: Any, *arguments: object, allow: int = 0) -> None:
@@ -269,7 +271,9 @@ class Worker:
         if task.schedule:
             options = json.dumps({"expression": task.schedule, "input": "{}"}).encode()
             slices = [Slice(text, len(text)) for text in (b"schedule", name, name, options)]
-            call(li.li_trigger_put, engine, byref(TriggerSpec(ctypes.sizeof(TriggerSpec), *slices)), None)
+            flags = 0 if self.queue.is_postgres else LI_TRIGGER_DECLARED  # or another program's prune would remove it
+            spec = TriggerSpec(ctypes.sizeof(TriggerSpec), *slices, flags=flags)
+            call(li.li_trigger_put, engine, byref(spec), None)
         else:
             call(li.li_trigger_remove, engine, name, LI_Z, allow=LI_E_NOT_FOUND)
 
@@ -327,6 +331,7 @@ class Worker:
         for task in self.queue.tasks.values():
             self.register(self.engine, task)
         if not self.queue.is_postgres:
+            call(self.li.li_engine_prune, self.engine)  # in PostgreSQL, that would remove other programs' schedules
             call(self.li.li_sqlite_outbox_attach, self.engine, os.fsencode(self.queue.database), LI_Z)
             call(self.li.li_sqlite_control_listen, self.engine)
         call(self.li.li_engine_start, self.engine, 2)  # these threads store results and notice timeouts

@@ -195,7 +195,9 @@ def check_deployment(shop, old, old_web):
 
 
 def check_rollback(shop, new):
-    """The queue now knows `invoice`, but the old worker must leave it alone. A job that outlasts the grace period loses no attempt."""
+    """The queue now knows `invoice`, but the old worker must leave its jobs alone. With SQLite, it removes its schedule.
+
+    A job that outlasts the grace period loses no attempt."""
     shop.hold("long")
     old = shop.start_worker(1)
     new.stop_and_check()
@@ -205,6 +207,8 @@ def check_rollback(shop, new):
     orders = shop.order()
     shop.await_all("ship", orders)
     old.stop_and_check()
+    is_pruned = "removed the trigger invoice" in old.read_log()
+    assert is_pruned == (shop.uri is None), old.log_tail()
     assert all(job["attempts"] == 0 for job in shop.await_jobs("invoice", "due", len(orders)))
 
 

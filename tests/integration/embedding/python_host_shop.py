@@ -1,4 +1,4 @@
-"""The application of python_host.py. Release 2 adds the task `invoice`, and release 3 has a wrong schedule.
+"""The application of python_host.py. Release 2 adds the task `invoice` with a schedule, and release 3 has a wrong schedule.
 
 Each handler writes its start into the file `ledger`."""
 import asyncio
@@ -60,7 +60,7 @@ def leave(message):
 
 
 if RELEASE >= 2:
-    @jobs.task()
+    @jobs.task(schedule="rate(1 day)")
     def invoice(order):
         note("invoice", order)
 
