@@ -421,7 +421,7 @@ test('an SDK that is bundled into a handler gets faults', async () => {
     outfile: join(folder, 'bundle.js')
   })
   const { handler } = require(join(folder, 'bundle.js'))
-  // The first call of the bundle's client does work that the virtual clock does not always wait for.
+  // The new client reads its configuration files as work of the test, for which the virtual clock does not wait.
   const first = new Engine({ realTime: true })
   await first.function('f', handler).invoke({ url: first.queue('out').url })
   await first.close()
