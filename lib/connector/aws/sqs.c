@@ -336,6 +336,16 @@ static int is_left(lii_sqs_source *s)
     return is;
 }
 
+/* SQS goes on with a long poll whose connection is closed, and assigns messages to it. Its wait has begun
+ * a little after sent_ms. */
+static void note_cancelled_locked(lii_sqs_source *s, const lii_sqs_receive *x)
+{
+    uint64_t end_ms = x->sent_ms + (WAIT_S + 1) * UINT64_C(1000);
+
+    if (end_ms > s->cancelled_until_ms)
+        s->cancelled_until_ms = end_ms;
+}
+
 static void received(lii_aws_request *r)
 {
     lii_sqs_receive *x = r->user;
@@ -349,6 +359,8 @@ static void received(lii_aws_request *r)
         x->attempt[0] = '\0';
     if (r->status == LI_OK && !is_passed)
         n = take_answer_locked(s, &r->answer, x->hidden_ms);
+    if (r->status == LI_E_CANCELLED)
+        note_cancelled_locked(s, x);
     s->n_receives--;
     if (s->n_receives == 0)
         lii_sqs_return_put_off_locked(s);
@@ -440,7 +452,6 @@ static void sqs_close(void *self)
     pthread_mutex_unlock(&readers->lock);
     pthread_mutex_lock(&s->lock);
     s->host = NULL;
-    lii_sqs_return_put_off_locked(s);
     if (s->is_asking)
         lii_aws_cancel(&s->setup);
     if (s->depth.is_asking)

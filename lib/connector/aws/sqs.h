@@ -117,6 +117,7 @@ typedef struct lii_sqs_source {
     size_t most;                      /* the most messages that the mapping fetches at once */
     size_t n_asked;                   /* how many messages the receives in flight ask for */
     size_t n_receives, most_receives; /* the receives in flight, and their current limit */
+    uint64_t cancelled_until_ms;      /* client's clock; when SQS ends the last long poll that we have cancelled */
     struct {
         lii_aws_request request;
         int64_t n;                  /* visible messages and those in flight; -1: the server does not report them */

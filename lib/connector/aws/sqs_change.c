@@ -60,11 +60,19 @@ static void set_state_locked(lii_sqs_sending *x, int32_t state)
         x->all->lingering = NULL;
 }
 
+/* A returned message stays hidden until our cancelled long polls have ended. Otherwise one of them would receive it,
+ * which counts toward its maxReceiveCount, and hides it for a whole visibility timeout. */
+static uint64_t least_delay_s_locked(const lii_sqs_source *s, uint64_t now_ms)
+{
+    return s->cancelled_until_ms > now_ms ? (s->cancelled_until_ms - now_ms + 999) / 1000 : 0;
+}
+
 static int prepare(lii_aws_request *r)
 {
     lii_sqs_sending *x = r->user;
     lii_sqs_source *s = x->source;
     const lii_sqs_change *c;
+    uint64_t least_s;
     lii_json_writer w;
     char id[12];
     int n = 0;
@@ -72,6 +80,7 @@ static int prepare(lii_aws_request *r)
     pthread_mutex_lock(&s->lock);
     set_state_locked(x, LII_SQS_SENT);
     x->sent_ms = lii_aws_now_ms();
+    least_s = least_delay_s_locked(s, x->sent_ms);
     take_due(x);
     lii_buf_clear(&r->body);
     lii_json_begin(&w, &r->body);
@@ -86,7 +95,7 @@ static int prepare(lii_aws_request *r)
         lii_json_member_string(&w, "Id", id, LI_Z);
         lii_json_member_string(&w, "ReceiptHandle", c->receipt, c->len);
         if (!x->all->is_done)
-            lii_json_member_u64(&w, "VisibilityTimeout", c->delay_s);
+            lii_json_member_u64(&w, "VisibilityTimeout", c->delay_s > least_s ? c->delay_s : least_s);
         lii_json_close(&w, '}');
     }
     lii_json_close(&w, ']');

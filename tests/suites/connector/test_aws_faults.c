@@ -540,6 +540,7 @@ START_TEST(test_esm_24_a_stopped_mapping_returns_messages_only_after_its_last_lo
     li_mapping *mapping;
     int i;
 
+    lii_aws_clock_speed = 1;              /* the last poll must outlast the test */
     once("ReceiveMessage", 200, MESSAGE); /* after a full response, two polls are opened */
     fake_say(&fake, "ReceiveMessage", 200, FAKE_LATE, MESSAGE);
     fake_say(&fake, "ReceiveMessage", 200, FAKE_NEVER, "");
@@ -558,7 +559,9 @@ START_TEST(test_esm_24_a_stopped_mapping_returns_messages_only_after_its_last_lo
     ck_assert_int_eq(asked("ChangeMessageVisibilityBatch", ""), 0);
     ck_assert_int_eq(li_engine_free(engine), LI_OK); /* this cancels the other poll */
     engine = NULL;
-    ck_assert_int_eq(asked("ChangeMessageVisibilityBatch", "\"VisibilityTimeout\":0"), 1);
+    ck_assert_int_eq(asked("ChangeMessageVisibilityBatch", ""), 1);
+    /* SQS goes on with the cancelled poll, which would receive a message that is visible at once */
+    ck_assert_int_eq(asked("ChangeMessageVisibilityBatch", "\"VisibilityTimeout\":0"), 0);
 }
 END_TEST
 
