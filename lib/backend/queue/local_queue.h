@@ -87,7 +87,7 @@ void lii_local_queue_unlock(li_local_queue *queue);
 typedef struct lii_local_loan {
     uint64_t timeout_ms;                      /* 0 means 0 */
     size_t max;
-    int is_held;                              /* this process handles the messages, so in a cluster they are released when it is gone */
+    int is_held;                              /* this process handles the messages, so their timeout is that of LII_LOCAL_HOLD */
     size_t n;                                 /* out */
     struct lii_local_message *copies;         /* private */
 } lii_local_loan;
@@ -95,9 +95,14 @@ typedef struct lii_local_loan {
 li_status lii_local_queue_borrow(li_local_queue *queue, lii_local_loan *loan, li_local_message *messages);
 void lii_local_queue_return(li_local_queue *queue, const lii_local_loan *loan);
 
-/* Delete received messages, or set their visibility timeout to hide_ms, with one write. *n_found, unless NULL, is the number of valid
+/* HIDE and HOLD set the visibility timeout. A hold protects a handler of this process, so it must not delay the messages once the
+ * process is gone. A cluster then releases them, and after a restart they are hidden for the queue's own timeout at most. */
+typedef enum lii_local_change { LII_LOCAL_DELETE, LII_LOCAL_HIDE, LII_LOCAL_HOLD } lii_local_change;
+
+/* Delete received messages, or hide them for hide_ms, with one write. *n_found, unless NULL, is the number of valid
  * receipts. LI_E_NOT_FOUND means that some were not valid; the others took effect. After any other error of a deletion, none did. */
-li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, size_t n, int is_deletion, uint64_t hide_ms, size_t *n_found);
+li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, size_t n, lii_local_change change, uint64_t hide_ms,
+                                 size_t *n_found);
 /* For a mapping's progress. Neither asks a database, so a shared queue leaves the figures unchanged and counts nothing. */
 void lii_local_queue_backlog(li_local_queue *queue, int64_t *n_due, int64_t *age_ms);
 uint64_t lii_local_queue_take_expired(li_local_queue *queue); /* how many messages retention has deleted since the last call */

@@ -45,6 +45,23 @@ static li_status receive_locked(li_local_queue *q, message *m, uint64_t now_ms, 
     return LI_OK;
 }
 
+/* Store a message's state so that a restart finds it visible from latest_ms on. In this process, it keeps its visibility timeout. */
+static void store_state_locked(const li_local_queue *q, message *m, uint64_t now_ms, uint64_t latest_ms, lii_local_rows *rows)
+{
+    uint64_t visible_ms = m->visible_ms;
+
+    if (visible_ms > latest_ms)
+        m->visible_ms = latest_ms;
+    lii_local_rows_state(rows, q->name, m, now_ms);
+    m->visible_ms = visible_ms;
+}
+
+/* The latest time until which a restart may find a message hidden. */
+static uint64_t stored_limit_ms(const li_local_queue *q, int is_held, uint64_t now_ms)
+{
+    return is_held ? later(now_ms, q->visibility_timeout_ms) : UINT64_MAX;
+}
+
 /* The size of the caller's li_local_message. That struct never grows, so a larger or impossible size is uninitialized memory. */
 static size_t size_of(const li_local_message *given)
 {
@@ -64,13 +81,14 @@ static void show(const message *m, int64_t offset_ms, li_local_message *messages
 }
 
 /* With a max of 0, this only moves the first messages to the dead-letter queue if they have used up their receives. */
-static size_t receive_own(li_local_queue *queue, uint64_t timeout_ms, size_t max, li_local_message *messages)
+static size_t receive_own(li_local_queue *queue, const lii_local_loan *loan, li_local_message *messages)
 {
     int64_t offset_ms = lii_local_offset(queue);
     uint64_t now_ms = lii_local_now(queue);
     li_local_queue *dead_letter;
     message *moved = NULL, *last = NULL, *next = NULL;
     lii_local_rows rows;
+    size_t max = loan->max;
     size_t n_moved = 0;
     size_t n = 0;
 
@@ -92,11 +110,11 @@ static size_t receive_own(li_local_queue *queue, uint64_t timeout_ms, size_t max
             n_moved++;
             continue;
         }
-        if (max == 0 || receive_locked(queue, m, now_ms, timeout_ms) != LI_OK)
+        if (max == 0 || receive_locked(queue, m, now_ms, loan->timeout_ms) != LI_OK)
             break;
         remember_locked(queue, last);
         last = m;
-        lii_local_rows_state(&rows, queue->name, m, now_ms);
+        store_state_locked(queue, m, now_ms, stored_limit_ms(queue, loan->is_held, now_ms), &rows);
         show(m, offset_ms, messages, n++);
     }
     remember_locked(queue, last);
@@ -127,7 +145,7 @@ li_status lii_local_queue_borrow(li_local_queue *queue, lii_local_loan *loan, li
     if (queue->host.cluster.ops)
         return receive_shared(queue, loan, messages);
     lii_local_queue_pin(queue, 1);
-    loan->n = receive_own(queue, loan->timeout_ms, loan->max, messages);
+    loan->n = receive_own(queue, loan, messages);
     return LI_OK;
 }
 
@@ -144,7 +162,7 @@ size_t li_local_queue_receive(li_local_queue *queue, uint64_t visibility_timeout
     lii_local_loan loan = { .timeout_ms = visibility_timeout_ms ? visibility_timeout_ms : queue->visibility_timeout_ms, .max = max };
 
     if (!queue->host.cluster.ops)
-        return receive_own(queue, loan.timeout_ms, max, messages);
+        return receive_own(queue, &loan, messages);
     if (receive_shared(queue, &loan, messages) == LI_OK)
         lii_shared_keep(queue, loan.copies, 1);
     return loan.n;
@@ -174,8 +192,10 @@ static size_t find_all_locked(const li_local_queue *q, const li_id *receipts, si
     return k;
 }
 
-li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, size_t n, int is_deletion, uint64_t hide_ms, size_t *n_found)
+li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, size_t n, lii_local_change change, uint64_t hide_ms,
+                                 size_t *n_found)
 {
+    int is_deletion = change == LII_LOCAL_DELETE;
     uint64_t now_ms = lii_local_now(queue);
     li_status status = LI_OK, written;
     message *gone = NULL, *found[TOGETHER];
@@ -207,7 +227,7 @@ li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, s
             is_shown |= hide_ms == 0 || later(now_ms, hide_ms) < m->visible_ms;
             if (lii_local_set_state_locked(queue, m, hide_ms ? LII_LOCAL_IN_FLIGHT : LII_LOCAL_VISIBLE, later(now_ms, hide_ms)) != LI_OK)
                 status = LI_E_NOMEM;
-            lii_local_rows_state(&rows, queue->name, m, now_ms);
+            store_state_locked(queue, m, now_ms, stored_limit_ms(queue, change == LII_LOCAL_HOLD, now_ms), &rows);
         }
     }
     pthread_mutex_unlock(&queue->lock);
@@ -224,7 +244,7 @@ li_status lii_local_queue_settle(li_local_queue *queue, const li_id *receipts, s
 
 void lii_local_queue_uncount(li_local_queue *queue, const li_id *receipts, size_t n)
 {
-    uint64_t now_ms = lii_local_now(queue), visible_ms;
+    uint64_t now_ms = lii_local_now(queue);
     lii_local_rows rows;
     size_t i;
 
@@ -242,10 +262,7 @@ void lii_local_queue_uncount(li_local_queue *queue, const li_id *receipts, size_
         m->is_uncounted = 1;
         if (--m->shown.receive_count == 0)
             m->shown.first_received_ms = 0;
-        visible_ms = m->visible_ms;
-        m->visible_ms = now_ms;
-        lii_local_rows_state(&rows, queue->name, m, now_ms);
-        m->visible_ms = visible_ms;
+        store_state_locked(queue, m, now_ms, now_ms, &rows);
     }
     pthread_mutex_unlock(&queue->lock);
     lii_local_rows_write(&rows, NULL, NULL);         /* if this fails, the receive counts after a restart, as after a crash */
@@ -253,10 +270,10 @@ void lii_local_queue_uncount(li_local_queue *queue, const li_id *receipts, size_
 
 li_status li_local_queue_delete(li_local_queue *queue, const li_id *receipt)
 {
-    return lii_local_queue_settle(queue, receipt, 1, 1, 0, NULL);
+    return lii_local_queue_settle(queue, receipt, 1, LII_LOCAL_DELETE, 0, NULL);
 }
 
 li_status li_local_queue_change_visibility(li_local_queue *queue, const li_id *receipt, uint64_t timeout_ms)
 {
-    return lii_local_queue_settle(queue, receipt, 1, 0, timeout_ms, NULL);
+    return lii_local_queue_settle(queue, receipt, 1, LII_LOCAL_HIDE, timeout_ms, NULL);
 }

@@ -226,7 +226,15 @@ static void local_release(void *self, li_fetch *fetch)
 
 /* ---- settling */
 
-static li_status settle(const local_source *s, const li_item *const *items, size_t n, int is_deletion, uint64_t delay_ms, size_t *n_done)
+static lii_local_change change_for(int32_t how)
+{
+    if (how == LI_SETTLE_EXTEND)
+        return LII_LOCAL_HOLD;
+    return how == LI_SETTLE_RETRY ? LII_LOCAL_HIDE : LII_LOCAL_DELETE;
+}
+
+/* how is one of LI_SETTLE_*. Adds the number of messages that were still there to *n_done. */
+static li_status settle(const local_source *s, const li_item *const *items, size_t n, int32_t how, uint64_t delay_ms, size_t *n_done)
 {
     li_status status = LI_OK, now;
     li_id receipts[SETTLED_AT_ONCE];
@@ -236,7 +244,7 @@ static li_status settle(const local_source *s, const li_item *const *items, size
         receipts[k++] = ((const record *)items[i]->internal)->receipt;
         if (k < SETTLED_AT_ONCE && i + 1 < n)
             continue;
-        now = lii_local_queue_settle(s->queue, receipts, k, is_deletion, delay_ms, &there);
+        now = lii_local_queue_settle(s->queue, receipts, k, change_for(how), delay_ms, &there);
         *n_done += now == LI_OK || now == LI_E_NOT_FOUND ? there : 0;
         status = now == LI_OK ? status : now;
         k = 0;
@@ -252,7 +260,7 @@ static li_status local_settle(void *self, const li_source_lane *lane, const li_i
     size_t n_done = 0;
 
     (void)lane;
-    return settle(self, items, n, how != LI_SETTLE_RETRY, delay_ms, &n_done);
+    return settle(self, items, n, how, delay_ms, &n_done);
 }
 
 /* The mapping does not wait for a cluster's database. Returns 0 when out of memory. */
@@ -274,13 +282,13 @@ static int change_later(const local_source *s, const li_source_change *c, int is
 static li_status local_change(void *self, const li_source_change *c)
 {
     const local_source *s = self;
-    int is_deletion = c->kind == LI_SETTLE_DONE || c->kind == LI_SETTLE_DROP;
+    int is_deletion = change_for(c->kind) == LII_LOCAL_DELETE;
     size_t n_done = 0;
     li_status status;
 
     if (lii_local_queue_is_shared(s->queue) && change_later(s, c, is_deletion))
         return LI_OK;
-    status = settle(s, c->items, c->n, is_deletion, c->delay_ms, &n_done);
+    status = settle(s, c->items, c->n, c->kind, c->delay_ms, &n_done);
     c->done(c->user, status, n_done);
     return LI_OK;
 }

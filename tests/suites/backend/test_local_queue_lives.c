@@ -196,6 +196,43 @@ START_TEST(test_esm_78_a_message_that_was_received_comes_back_after_its_time_out
 }
 END_TEST
 
+static int32_t never_respond(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    (void)invocation;
+    (void)record;
+    (void)user;
+    return LI_PENDING;
+}
+
+/* A mapping receives its message for the function's whole timeout. A consumer extends a short visibility timeout. */
+START_TEST(test_esm_82_after_a_kill_a_running_message_returns_within_the_queues_own_timeout)
+{
+    enum { MAPPING, CONSUMER };
+
+    add_queue(w.engine, "q");
+    ck_assert_int_eq(li_config_set(w.engine, "limits.timeout_max_ms", LI_JOBS_TIMEOUT_MS, NULL), LI_OK);
+    if (_i == MAPPING) {
+        ck_assert_int_eq(li_function_add_records(w.engine, "long", never_respond, NULL, NULL), LI_OK);
+        ck_assert_int_eq(li_function_set_option(w.engine, "long", LI_OPTION_TIMEOUT_MS, LI_JOBS_TIMEOUT_MS, NULL, NULL),
+                         LI_OK);
+        ck_assert_int_eq(li_function_on_queue(w.engine, "long", "q", NULL, NULL), LI_OK);
+    } else {
+        ck_assert_int_eq(li_consume(w.engine, NULL, NULL, "q", never_respond, NULL, NULL, NULL), LI_OK);
+    }
+    post("q", "a");
+    advance(65000);
+    ck_assert_str_eq(receive("q", 9, NULL), "");
+
+    freeze(here.n, here.n + 1);
+    w.wall_ms = li_clock_wall_ms(w.clock);
+    ck_assert_int_eq(li_engine_discard(w.engine), LI_OK);
+    li_clock_free(w.clock);
+    begin_life(++here.n);
+    advance(30000);
+    ck_assert_str_eq(receive("q", 9, NULL), "a");
+}
+END_TEST
+
 START_TEST(test_a_message_that_was_sent_for_later_waits_on_in_the_next_life)
 {
     add_queue(w.engine, "q");
@@ -525,6 +562,7 @@ Suite *suite_local_queue_lives(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, test_a_message_that_was_sent_is_there_after_a_crash_with_all_that_it_had);
     tcase_add_test(tcase, test_esm_78_a_message_that_was_received_comes_back_after_its_time_out_also_in_the_next_life);
+    tcase_add_loop_test(tcase, test_esm_82_after_a_kill_a_running_message_returns_within_the_queues_own_timeout, 0, 2);
     tcase_add_test(tcase, test_a_message_that_was_sent_for_later_waits_on_in_the_next_life);
     tcase_add_test(tcase, test_a_queue_has_its_delay_in_the_next_life);
     tcase_add_test(tcase, test_a_clock_that_was_set_back_hides_no_message_for_longer);
