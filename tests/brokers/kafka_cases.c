@@ -710,8 +710,8 @@ START_TEST(list_of_a_static_member_can_change)
     create_topic(second, 1);
     send_to_second(7);
     member_stop(&a);
-    prepare(&b);
-    consume_list(&b, query);
+    prepare(&a);
+    consume_list(&a, query);
     WAIT_UNTIL(watch.n_handled == 7);
 }
 END_TEST
