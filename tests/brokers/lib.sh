@@ -99,8 +99,9 @@ put_env() {
     printf "%s='%s'\n" "$1" "$2" >>"$DIR/env"
 }
 
-# Send SIGTERM to each process, the last started first, and SIGKILL after two
-# minutes. The emulators lose their data if they are killed.
+# Send SIGTERM to each process, the last started first, and SIGKILL after five
+# minutes. The emulators lose their data if they are killed, and on a busy machine
+# kinesis-mock takes more than two minutes to save it.
 stop() {
     [ -f "$DIR/pid" ] || return 0
     for pid in $(tac "$DIR/pid" | tr '\n' ' '); do
@@ -109,8 +110,8 @@ stop() {
         tries=0
         while alive "$pid"; do
             tries=$((tries + 1))
-            [ "$tries" -ne 1200 ] || kill -9 "$pid" 2>/dev/null || :
-            [ "$tries" -lt 1300 ] || die "process $pid does not end"
+            [ "$tries" -ne 3000 ] || kill -9 "$pid" 2>/dev/null || :
+            [ "$tries" -lt 3100 ] || die "process $pid does not end"
             sleep 0.1
         done
     done
