@@ -16,6 +16,7 @@ quiet env LD_LIBRARY_PATH="$tmp/core/lib" "$tmp/minimal"
 
 quiet "${MAKE:-make}" -s MAKEFLAGS= BUILD="$BUILD" PREFIX="$tmp/a" install
 mv "$tmp/a" "$tmp/b"
+[ -f "$tmp/b/share/doc/lambdainvoke/examples/backends/check.c" ] || fail 'the examples are not installed'
 part=match
 [ ! -e "$tmp/b/lib/liblambdainvoke-sqlite.so" ] || part=sqlite
 cat >"$tmp/app.c" <<EOT
