@@ -235,10 +235,14 @@ static void post_revocation(const lii_kafka *k, const lii_kafka_lane *lane, uint
         k->host->post_event(k->host->host, LI_SOURCE_REVOKE, &of, deadline_ms);
 }
 
-/* A silent cluster lets the session expire before the lane is overdue, which must not postpone the health check. */
+/* A silent cluster lets the session expire before the lane is overdue, which must not postpone the health check.
+ * The earliest deadline of the lost lanes therefore applies to the rebalance. */
 static void lose_lane(lii_kafka *k, lii_kafka_lane *lane)
 {
-    if (k->rejoin_owed.deadline_ns == 0)
+    uint64_t deadline_ns = lane->owed.deadline_ns;
+    int is_earlier = deadline_ns != 0 && deadline_ns < k->rejoin_owed.deadline_ns;
+
+    if (k->rejoin_owed.deadline_ns == 0 || is_earlier)
         k->rejoin_owed = lane->owed;
     lii_kafka_buffer_clear(k, lane);
 }

@@ -280,6 +280,18 @@ START_TEST(test_a_partition_without_a_leader_is_unhealthy_while_another_works)
 }
 END_TEST
 
+/* Gives the partition a deadline in the future, as a lookup does that has just failed. */
+static void make_owing(int32_t partition)
+{
+    lii_kafka_lane *lane;
+
+    pthread_mutex_lock(&one.mapping->turn_lock);
+    lane = lii_kafka_lane_at(((lii_kafka *)one.spec.source.self)->subscription.topics, partition);
+    if (lane)
+        lii_owed_begin(&lane->owed);
+    pthread_mutex_unlock(&one.mapping->turn_lock);
+}
+
 START_TEST(test_an_expired_session_does_not_hide_an_overdue_partition)
 {
     produce_many(there.producer, "orders", 0, 1, 1);
@@ -288,7 +300,10 @@ START_TEST(test_an_expired_session_does_not_hide_an_overdue_partition)
     rd_kafka_mock_partition_set_leader(there.mock, "orders", 1, -1);
     WAIT_UNTIL(make_overdue(1));
     rd_kafka_mock_push_request_errors(there.mock, API_HEARTBEAT, 1, RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID);
-    WAIT_UNTIL(watch_has(watch.log, "does not finish its rebalance"));
+    WAIT_WHILE(!watch_has(watch.log, "does not finish its rebalance")) {
+        make_owing(0);
+        poll(NULL, 0, 1);
+    }
     rd_kafka_mock_partition_set_leader(there.mock, "orders", 1, 1);
     WAIT_UNTIL(li_engine_check_backends(one.engine, NULL) == LI_OK);
 }
