@@ -34,7 +34,9 @@ def build_release(release):
             skip(f"release {release} is built from the Git history, which is missing")
         os.makedirs(source)
         subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
-    subprocess.run(["make", f"-j{os.cpu_count()}", "-C", source, "BUILD=build", "CFLAGS=-O0 -w"], check=True, stdout=subprocess.DEVNULL,
+    # Without optimization, an example of the older releases calls floor(), although they do not link libm.
+    flags = ["CFLAGS=-O0 -w", "LDFLAGS=-Wl,--no-as-needed -lm"]
+    subprocess.run(["make", f"-j{os.cpu_count()}", "-C", source, "BUILD=build", *flags], check=True, stdout=subprocess.DEVNULL,
                    env={name: value for name, value in os.environ.items() if not name.startswith("MAKE")})
     return os.path.join(source, "build")
 
