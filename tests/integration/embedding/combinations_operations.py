@@ -179,12 +179,16 @@ class Operations:
         for name in self.cluster.processes:
             self.cluster.tell(name, "priority", low.name, self.random.choice([-1, 0]))
             self.cluster.tell(name, "priority", high.name, 1)
+        blockers = []
         for _ in range(sum(self.model.workers.values())):
-            self.scenario.send(self.slow_job())
+            blockers.append(self.slow_job())
+            self.scenario.send(blockers[-1])
         self.scenario.settle()
         busy = self.random.choice(self.model.running())
+        # While a slow record has a worker, one of the slow jobs waits, and takes the free worker before the low jobs.
+        have_all_started = all(job in self.model.running() for job in blockers)
         # In poll mode with threads, a caller races with the worker that offers the new jobs.
-        is_certain = self.cluster.modes[busy.running_in] not in ("poll-1", "poll-2", "poll-4")
+        is_certain = have_all_started and self.cluster.modes[busy.running_in] not in ("poll-1", "poll-2", "poll-4")
         jobs = [self.model.add(function, "quick") for function in [low, high] * 3]
         for job in jobs:
             self.scenario.send(job, busy.running_in)
