@@ -122,6 +122,7 @@ def normal(text):
     """Without what is made up anew each time."""
     text = re.sub(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}|[0-9a-f]{16,}", "ID", text)
     text = re.sub(r"127\.0\.0\.1:\d+", "HOST", text)
+    text = re.sub(r'("X-Forwarded-Port": ?\[?")\d+', r"\1PORT", text)
     text = re.sub(r"serverlessrestapi|\bapi\b", "API", text)
     return re.sub(r'"(resourceId|deploymentId|EventSubscriptionArn|UnsubscribeUrl|receiptHandle|extendedRequestId|requestId)": ?"[^"]*"', r'"\1":""', text)
 
