@@ -180,8 +180,10 @@ def queue_mapping(uri: str, name: str) -> dict[str, str]:
 
 
 def call_rabbitmq(expression: str) -> None:
-    """Evaluate Erlang in the broker. rabbitmqctl would take seconds of processor time."""
-    command = [os.environ["ERL_CALL"], "-address", f"{HOST}:{os.environ['DIST_PORT']}", "-e"]
+    """Evaluate Erlang in the broker. rabbitmqctl would take seconds of processor time.
+
+    Each cell has its own node name, because the broker refuses a second connection of one name."""
+    command = [os.environ["ERL_CALL"], "-h", f"drill{os.getpid()}", "-address", f"{HOST}:{os.environ['DIST_PORT']}", "-e"]
     output = subprocess.check_output(command, input=f"{expression}.\n", env={"HOME": os.environ["RABBITMQ_NODE_HOME"]}, text=True)
     assert output.strip() == "{ok, ok}", f"{expression} returned {output}"
 
