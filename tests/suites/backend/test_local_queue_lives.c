@@ -21,6 +21,7 @@ typedef struct lives {
     int n_syncs;
     int keeps_moments; /* a copy of the file after each sync */
     int n_moments;
+    li_invocation *running;
 } lives;
 
 static lives w;
@@ -196,11 +197,11 @@ START_TEST(test_esm_78_a_message_that_was_received_comes_back_after_its_time_out
 }
 END_TEST
 
-static int32_t never_respond(li_invocation *invocation, const li_batch_record *record, void *user)
+static int32_t respond_later(li_invocation *invocation, const li_batch_record *record, void *user)
 {
-    (void)invocation;
     (void)record;
     (void)user;
+    w.running = invocation;
     return LI_PENDING;
 }
 
@@ -212,21 +213,21 @@ START_TEST(test_esm_82_after_a_kill_a_running_message_returns_within_the_queues_
     add_queue(w.engine, "q");
     ck_assert_int_eq(li_config_set(w.engine, "limits.timeout_max_ms", LI_JOBS_TIMEOUT_MS, NULL), LI_OK);
     if (_i == MAPPING) {
-        ck_assert_int_eq(li_function_add_records(w.engine, "long", never_respond, NULL, NULL), LI_OK);
+        ck_assert_int_eq(li_function_add_records(w.engine, "long", respond_later, NULL, NULL), LI_OK);
         ck_assert_int_eq(li_function_set_option(w.engine, "long", LI_OPTION_TIMEOUT_MS, LI_JOBS_TIMEOUT_MS, NULL, NULL),
                          LI_OK);
         ck_assert_int_eq(li_function_on_queue(w.engine, "long", "q", NULL, NULL), LI_OK);
     } else {
-        ck_assert_int_eq(li_consume(w.engine, NULL, NULL, "q", never_respond, NULL, NULL, NULL), LI_OK);
+        ck_assert_int_eq(li_consume(w.engine, NULL, NULL, "q", respond_later, NULL, NULL, NULL), LI_OK);
     }
     post("q", "a");
     advance(65000);
     ck_assert_str_eq(receive("q", 9, NULL), "");
 
     freeze(here.n, here.n + 1);
-    w.wall_ms = li_clock_wall_ms(w.clock);
-    ck_assert_int_eq(li_engine_discard(w.engine), LI_OK);
-    li_clock_free(w.clock);
+    ck_assert_int_eq(li_batch_respond(w.running), LI_DONE); /* the next life has the copy, in which it still runs */
+    advance(0);
+    end_life();
     begin_life(++here.n);
     advance(30000);
     ck_assert_str_eq(receive("q", 9, NULL), "a");
