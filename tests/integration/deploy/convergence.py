@@ -158,7 +158,7 @@ def in_cluster(folder, storage, seed, a, b):
     """B comes by a reload or by the start of another server, and then once more in the other way."""
     site = Site(folder, storage, options=OPTIONS)
     with site.run(a) as server, site.run(None) as follower:
-        # A server that starts has a dead-letter queue again if a stored queue names it, whereas the running servers do not.
+        # A starting server recreates a deleted dead-letter queue that a stored queue names, but the running servers do not.
         dead_letter_queues = [json.loads(each["RedrivePolicy"])["deadLetterTargetArn"].split(":")[-1]
                               for key, each in read_state(follower).items() if key.startswith("queue ") and "RedrivePolicy" in each]
         spared = [aws_request("sqs.DeleteQueue", QueueUrl=follower.queue_url(name)) for name in dead_letter_queues]

@@ -185,7 +185,7 @@ class Operations:
             self.scenario.send(blockers[-1])
         self.scenario.settle()
         busy = self.random.choice(self.model.running())
-        # While a slow record has a worker, one of the slow jobs waits, and takes the free worker before the low jobs.
+        # settle() may return early while a process is failing. A worker is then free, and takes a low job at once.
         have_all_started = all(job in self.model.running() for job in blockers)
         # In poll mode with threads, a caller races with the worker that offers the new jobs.
         is_certain = have_all_started and self.cluster.modes[busy.running_in] not in ("poll-1", "poll-2", "poll-4")

@@ -225,7 +225,7 @@ START_TEST(test_esm_82_after_a_kill_a_running_message_returns_within_the_queues_
     ck_assert_str_eq(receive("q", 9, NULL), "");
 
     freeze(here.n, here.n + 1);
-    ck_assert_int_eq(li_batch_respond(w.running), LI_DONE); /* the next life has the copy, in which it still runs */
+    ck_assert_int_eq(li_batch_respond(w.running), LI_DONE); /* the next run opens the copy, where it is in flight */
     advance(0);
     end_life();
     begin_life(++here.n);

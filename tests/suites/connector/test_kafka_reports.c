@@ -280,7 +280,7 @@ START_TEST(test_a_partition_without_a_leader_is_unhealthy_while_another_works)
 }
 END_TEST
 
-/* Gives the partition a deadline in the future, as a lookup does that has just failed. */
+/* Gives the partition a deadline in the future, as a failed lookup does. */
 static void make_owing(int32_t partition)
 {
     lii_kafka_lane *lane;
