@@ -74,7 +74,8 @@ VARIANTS = {
     "rabbitmq-tls": Variant("rabbitmq", PROMISES["rabbitmq-single"], BASIC, {"USE_TLS": "1", "SINGLE_CONSUMER": "1"}),
     "rabbitmq-newer": Variant("rabbitmq", PROMISES["rabbitmq"], QUEUE, server_settings={"LI_RABBITMQ_PREFIX": f"{VENV}/rabbitmq-newer"}),
     "activemq": Variant("activemq", PROMISES["activemq"], QUEUE),
-    "sqs": Variant("sqs", PROMISES["sqs"], ALL, {"VISIBILITY_S": "15"}),
+    # A kill and each stop can use up receives of a message that no handler has seen. AWS recommends at least five.
+    "sqs": Variant("sqs", PROMISES["sqs"], ALL, {"VISIBILITY_S": "15", "DELIVERIES": "5"}),
     "mongodb": Variant("mongodb", PROMISES["mongodb"], BASIC),
     "dynamodb": Variant("dynamodb", PROMISES["dynamodb"], ALL),
     "kinesis": Variant("kinesis", PROMISES["kinesis"], ALL),
