@@ -1,5 +1,5 @@
 /* fuzz_transform.c - any map, template and event, with a NUL between them: what a template that is found right makes is JSON, unless
- * it is a document and has to do with lists or objects. */
+ * it is a document and has to do with lists or objects. Several lines that each hold a JSON string are valid too. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -64,7 +64,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     lii_transform_write(map, lii_slice(parts[1], lens[1]), lii_json_root(parts[2], lens[2]), &facts, &out);
     if (out.status != LI_OK)
         abort();
-    if (lii_json_check(out.data, out.len, LII_JSON_DEPTH, NULL) != 0 &&
+    if (lii_json_check(out.data, out.len, LII_JSON_DEPTH, NULL) != 0 && !lii_transform_is_lines(lii_slice(out.data, out.len)) &&
         (is_text(lii_slice(parts[1], lens[1])) || !has_container(map, lii_json_root(parts[2], lens[2]))))
         abort();
     lii_buf_fini(&out);
