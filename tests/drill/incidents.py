@@ -44,7 +44,7 @@ GRACE_S = 8             # the default of serve
 DOCKER_KILLS_S = 10
 
 SILENCE = "time.?out|timed out|respon|answer|silen|heartbeat|reach|no success"
-NO_CONNECTION = "refused|connect|reach"
+NO_CONNECTION = "refused|connect|reach|brokers are down"
 NO_LOGIN = "log.?in|auth|denied|access|password|expired"
 NO_SPACE = "full|space|capacity|unavailable"
 NO_WRITE = "read.only|write|I/O|input/output"
