@@ -2,7 +2,6 @@
 the sources and from `lambdainvoke trigger kinds`. Run `make man` after you change one of these."""
 import json
 import glob
-import datetime
 import os
 import re
 import subprocess
@@ -25,8 +24,7 @@ def read(*path):
         return f.read()
 
 
-RELEASED = datetime.date.fromisoformat(re.search(r"^## \S+ - (\d{4}-\d\d-\d\d)", read("CHANGELOG.md"), re.M)[1])
-DATE = f"{RELEASED:%B} {RELEASED.day}, {RELEASED.year}"
+DATE = "January 5, 2027"  # of every generated page; RELEASING.md says when to change it
 RULES = dict(line.split("\t")[::2] for line in read("man", "semantics.tsv").splitlines() if not line.startswith("#"))
 ERROR_TEXTS = dict(re.findall(r'X\((LI_E_\w+), -?\d+, "([^"]+)"\)', read("include", "lambdainvoke", "status.h")))
 RULES_IN_PLACE_MAX = 6
@@ -59,7 +57,7 @@ def blocks(lines):
         text = line.strip()
         if not text:
             out.append(("end", ""))
-        elif re.match(r"(Errors|Threads|Spec|Returns|Since|Error)\b.{0,12}[:.]", text) and indent < 2:
+        elif re.match(r"(Errors|Threads|Spec|Returns|Error)\b.{0,12}[:.]", text) and indent < 2:
             out.append(("label", text))
         elif out and out[-1][0] == "label" and (indent >= 2 or not out[-1][1].endswith(".")):
             out[-1] = ("label", out[-1][1] + " " + text)
@@ -325,17 +323,6 @@ def metric_names():
     return page + [".El"]
 
 
-def history(names: list[str]) -> list[str]:
-    """Says which version introduced each function, according to the lists of exported symbols."""
-    lists = glob.glob(os.path.join(ROOT, "lib", "**", "symbols.txt"), recursive=True)
-    since = dict(pair for path in lists for pair in re.findall(r"^(li_\w+) (\d+\.\d+)", read(path), re.M))
-    first, *later = sorted({since[name] for name in names if name in since}) or [None]
-    if not first:
-        return []
-    page = [".Sh HISTORY", f"These functions first appeared in version {first}" + (", except as follows." if later else ".")]
-    return page + [f"Version {version} added " + ", ".join(n for n in names if since.get(n) == version) + "." for version in later]
-
-
 def page_of(header, texts):
     topic, names = header.topic, header.names()
     library = "liblambdainvoke%s, -llambdainvoke%s" % ((PARTS.get(topic, ""),) * 2)
@@ -359,7 +346,7 @@ def page_of(header, texts):
     page += [".Sh SEE ALSO", ".Xr lambdainvoke 3 ,", *[".Xr lambdainvoke-%s 3 ," % n for n in near], ".Xr lambdainvoked 8"]
     page += [".Sh STANDARDS", "The library follows the AWS Lambda Developer Guide and the Lambda API reference.",
              ".Xr lambdainvoke-semantics 7", "names the test of each guarantee.",
-             *([".Pp", *rule_list(ids)] if ids else []), *history(names), ".Sh CAVEATS",
+             *([".Pp", *rule_list(ids)] if ids else []), ".Sh CAVEATS",
              "Initialize a struct that begins with a size member with its INIT macro.", "Functions reject a struct whose size is invalid."]
     lacking = [name for name in names if not any(name + "(" in line and line[0] != "." for line in page[:page.index(".Sh EXAMPLES")])]
     if lacking:

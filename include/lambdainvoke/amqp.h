@@ -49,8 +49,7 @@ LI_API li_status li_amqp_options_init(li_amqp_options *options, size_t size);
  * enabled.
  *   options  borrowed for the call
  *   source   receives the source
- * Errors: LI_E_VALIDATION the host, queue or port is invalid; LI_E_NOMEM. Threads: any. Spec: ESM-130..133, 300..302.
- *         Since 0.2. */
+ * Errors: LI_E_VALIDATION the host, queue or port is invalid; LI_E_NOMEM. Threads: any. Spec: ESM-130..133, 300..302. */
 LI_API li_status li_amqp_source_new(const li_amqp_options *options, li_source *source, li_error *err);
 
 /* Get this library's description, for li_engine_connect. It provides the service "mq". An endpoint is

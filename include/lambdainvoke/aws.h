@@ -65,7 +65,7 @@ extern "C" {
  * endpoint's URL, and the key is that of AWS_ACCESS_KEY_ID or a dummy. A consumer has its own threads, and does not use
  * li_aws_connect. It also needs sqs:ChangeMessageVisibility, and sqs:GetQueueUrl for a bare name.
  * Static. Threads: any; pure.
- * Spec: ESM-70..83, 90..94, 260..265. Since 0.2. */
+ * Spec: ESM-70..83, 90..94, 260..265. */
 LI_API const li_part *li_part_aws(void);
 
 /* ---- credentials that are renewed, and real AWS */
@@ -114,7 +114,7 @@ LI_API li_status li_aws_options_init(li_aws_options *options, size_t size);
  *   endpoints  n of them, and n may be 0; borrowed for the call
  *   options    borrowed for the call; NULL means LI_AWS_OPTIONS_INIT
  * Errors: as li_engine_connect; LI_E_INVALID credentials_file has no key, or an environment variable or a setting of
- *         the profile is invalid or not supported, as single sign-on is. Threads: any. Since 0.3. */
+ *         the profile is invalid or not supported, as single sign-on is. Threads: any. */
 LI_API li_status li_aws_connect(li_engine *engine, const li_endpoint *endpoints, size_t n,
                                 const li_aws_options *options, li_error *err);
 
@@ -127,10 +127,10 @@ enum { LI_AWS_RELAY_POLL = 256 };       /* li_api_request.flags: a long poll, wh
 #define LI_AWS_RELAY_VIA "1.1 lambdainvoke" /* the Via header of relayed requests, by which a server detects a loop */
 
 /* Create a relay. Its thread starts with the first request. Errors: LI_E_INVALID relay is NULL; LI_E_NOMEM. Threads:
- * any. Since 0.3. */
+ * any. */
 LI_API li_status li_aws_relay_new(li_aws_relay **relay);
 /* Free a relay. Requests in flight get five seconds, and are then cancelled. NULL is fine. Threads: not inside
- * respond. Since 0.3. */
+ * respond. */
 LI_API void li_aws_relay_free(li_aws_relay *relay);
 
 /* Send a request to an endpoint with the headers that it has, including Host and Authorization. It is not signed again.
@@ -138,7 +138,7 @@ LI_API void li_aws_relay_free(li_aws_relay *relay);
  *   request  its method, target, headers and body; borrowed for the call
  *   respond  called once on the relay's thread, and must not block. The status is 0 if no complete response came within
  *            six minutes, and the body then says why
- * Errors: LI_E_INVALID the URI or the target; LI_E_NOMEM. respond is not called then. Threads: any. Since 0.3. */
+ * Errors: LI_E_INVALID the URI or the target; LI_E_NOMEM. respond is not called then. Threads: any. */
 LI_API li_status li_aws_relay_send(li_aws_relay *relay, const char *uri, const li_api_request *request,
                                    li_api_respond respond, void *user, li_error *err);
 

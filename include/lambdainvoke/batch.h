@@ -17,7 +17,7 @@ extern "C" {
 #endif
 
 /* One record or message. It is valid until its invocation is complete. A slice whose ptr is NULL is absent, which
- * differs from an empty one. A NUL follows each other slice, but bytes may contain NULs too. Since 0.7. */
+ * differs from an empty one. A NUL follows each other slice, but bytes may contain NULs too. */
 typedef struct li_batch_record {
     size_t size;
     li_slice value;                     /* the bytes that were sent */
@@ -32,7 +32,7 @@ typedef struct li_batch_record {
     uint64_t time_ms;  /* when it was sent, in Unix milliseconds; 0: unknown */
     uint32_t attempt;  /* from 1 */
     uint32_t index;    /* in its batch, from 0 */
-    li_slice reply_to; /* these three are RabbitMQ's properties. Since 0.8 */
+    li_slice reply_to; /* these three are RabbitMQ's properties */
     li_slice correlation_id;
     li_slice content_type;
 } li_batch_record;
@@ -42,36 +42,36 @@ typedef int32_t (*li_record_handler)(li_invocation *invocation, const li_batch_r
 
 /* Call a handler for each record that li_batch_next returns, and then respond as li_batch_respond does. If the event
  * has no records that li_batch_read can read, the invocation fails with the reason.
- * Returns: LI_DONE or LI_FAILED, for the function's handler to return. Threads: those of the handler. Since 0.7. */
+ * Returns: LI_DONE or LI_FAILED, for the function's handler to return. Threads: those of the handler. */
 LI_API int32_t li_batch_each(li_invocation *invocation, li_record_handler handler, void *user);
 
 /* Read the batch, and count its records. The other functions do this too, but cannot tell why it has failed.
  *   n  receives the number; may be NULL
  * Errors: LI_E_INVALID the event is not the batch of a known source; LI_E_TIMEOUT the invocation has timed out before
- *         its first read; LI_E_NOMEM. Threads: those of the handler. Since 0.7. */
+ *         its first read; LI_E_NOMEM. Threads: those of the handler. */
 LI_API li_status li_batch_read(li_invocation *invocation, size_t *n, li_error *err);
 
-/* Get a record by its index, or NULL if the batch has no such record. Threads: those of the handler. Since 0.7. */
+/* Get a record by its index, or NULL if the batch has no such record. Threads: those of the handler. */
 LI_API const li_batch_record *li_batch_get(li_invocation *invocation, size_t index);
 
 /* Get the next record to handle, or NULL at the end. A failure holds back the later records of its partition, shard or
  * FIFO group, which are skipped and count as failed. If the mapping takes no partial batch responses, a failure holds
  * back all later records. In a consumer, it holds back those of its key, which use no attempt.
- * Threads: those of the handler. Since 0.7. */
+ * Threads: those of the handler. */
 LI_API const li_batch_record *li_batch_next(li_invocation *invocation);
 
 /* Mark a record of this batch as failed. In poll mode, li_invocation_fail would fail the whole batch. In a consumer,
  * a preceding li_invocation_no_retry, li_invocation_retry_after or li_invocation_snooze then applies to this record alone.
  *   message  says why; it is copied, and may be NULL
- * Returns: LI_FAILED, for a record's handler to return. Threads: those of the handler. Since 0.7. */
+ * Returns: LI_FAILED, for a record's handler to return. Threads: those of the handler. */
 LI_API int32_t li_batch_fail(li_invocation *invocation, const li_batch_record *record, const char *message);
 
 /* Respond with a partial batch response. It names the failed records, and those that a loop of li_batch_next has not got.
  * If the mapping takes no such response, they fail the invocation. In poll mode, this takes the place of li_respond.
- * Returns: LI_DONE or LI_FAILED, for the function's handler to return. Threads: those of the handler. Since 0.7. */
+ * Returns: LI_DONE or LI_FAILED, for the function's handler to return. Threads: those of the handler. */
 LI_API int32_t li_batch_respond(li_invocation *invocation);
 
-/* Find the last header or attribute of this name, or return NULL. Threads: any. Since 0.7. */
+/* Find the last header or attribute of this name, or return NULL. Threads: any. */
 LI_API const li_record_attribute *li_batch_header(const li_batch_record *record, const char *name);
 
 #ifdef __cplusplus

@@ -60,17 +60,17 @@ LI_API li_status li_clock_virtual_options_init(li_clock_virtual_options *options
  *   ops, self  ops is copied; self is the clock's from now on if ops->free is given (also on failure)
  *   clock      out: owned by the caller, li_clock_free
  * Errors: LI_E_NOMEM; LI_E_INVALID options or a missing required method; LI_E_NOTSUP unknown members.
- * Threads: any. Since 0.1. */
+ * Threads: any. */
 LI_API li_status li_clock_real_new(const li_allocator *allocator, li_clock **clock);
 LI_API li_status li_clock_virtual_new(const li_allocator *allocator, const li_clock_virtual_options *options,
                                       li_clock **clock);
 LI_API li_status li_clock_new(const li_allocator *allocator, const li_clock_ops *ops, void *self, li_clock **clock);
 
 /* End a clock; NULL is fine.
- * Errors: LI_E_BUSY an engine is still attached; the clock is whole. LI_E_FORKED in a child of fork (REL-48). Threads: any. Since 0.1. */
+ * Errors: LI_E_BUSY an engine is still attached; the clock is whole. LI_E_FORKED in a child of fork (REL-48). Threads: any. */
 LI_API li_status li_clock_free(li_clock *clock);
 
-/* Readings. Threads: any. Since 0.1. */
+/* Readings. Threads: any. */
 LI_API uint64_t li_clock_now_ns(const li_clock *clock);
 LI_API uint64_t li_clock_wall_ms(const li_clock *clock);
 LI_API int32_t li_clock_is_virtual(const li_clock *clock);
@@ -85,11 +85,11 @@ LI_API int32_t li_clock_is_virtual(const li_clock *clock);
  *         LI_E_FORKED in a child of fork (REL-48);
  *         LI_E_FULL max_steps reached (time stands where it got to). Time ends at LI_NEVER / 2, after 292
  *         years: an advance stops there, and what is due later never comes.
- * Threads: one at a time for one clock. Spec: REL-58, TRG-160, TRG-161. Since 0.1. */
+ * Threads: one at a time for one clock. Spec: REL-58, TRG-160, TRG-161. */
 LI_API li_status li_clock_advance(li_clock *clock, uint64_t delta_ns, uint64_t *remaining_ns);
 
 /* Jump the wall reading of a virtual clock alone; the monotonic one is untouched (REL-55). Only engines that are created later see it.
- * Errors: LI_E_NOTSUP not a virtual clock; LI_E_INVALID over LI_NEVER / 2. Threads: any. Since 0.1. */
+ * Errors: LI_E_NOTSUP not a virtual clock; LI_E_INVALID over LI_NEVER / 2. Threads: any. */
 LI_API li_status li_clock_set_wall(li_clock *clock, uint64_t wall_ms);
 
 #ifdef __cplusplus

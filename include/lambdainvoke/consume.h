@@ -29,7 +29,7 @@ extern "C" {
  * make. The record is settled after LI_OK, and is offered again after any other status. */
 typedef li_status (*li_dead_letter_handler)(void *user, const li_batch_record *record, const char *error);
 
-#define LI_UNLIMITED_ATTEMPTS 4294967295u /* for li_consume_options.attempts. Since 0.9 */
+#define LI_UNLIMITED_ATTEMPTS 4294967295u /* for li_consume_options.attempts */
 
 /* LI_CONSUME_CIRCUIT_BREAKER limits the load in an outage. When 20 different records have failed without a success between
  * them, the consumer makes at most ten calls a second and counts no attempts, until a record succeeds.
@@ -39,7 +39,7 @@ typedef li_status (*li_dead_letter_handler)(void *user, const li_batch_record *r
  *
  * With LI_CONSUME_IN_ORDER, all records of a partition or queue run in order, as if they had one key.
  *
- * With LI_CONSUME_DECLARE, a RabbitMQ consumer declares its queue each time that it connects. Since 0.8. */
+ * With LI_CONSUME_DECLARE, a RabbitMQ consumer declares its queue each time that it connects. */
 enum {
     LI_CONSUME_CIRCUIT_BREAKER = 1,
     LI_CONSUME_QUEUE_DEAD_LETTERS = 2,
@@ -47,10 +47,10 @@ enum {
     LI_CONSUME_DECLARE = 8
 };
 
-/* A declared queue or exchange is durable, unless it is TRANSIENT. Only a queue can be EXCLUSIVE. Since 0.8. */
+/* A declared queue or exchange is durable, unless it is TRANSIENT. Only a queue can be EXCLUSIVE. */
 enum { LI_DECLARE_TRANSIENT = 1, LI_DECLARE_AUTO_DELETE = 2, LI_DECLARE_EXCLUSIVE = 4 };
 
-/* Binds a RabbitMQ consumer's queue to an exchange each time that it connects. Since 0.8. */
+/* Binds a RabbitMQ consumer's queue to an exchange each time that it connects. */
 typedef struct li_consume_binding {
     const char *exchange;
     const char *routing_key;   /* NULL: an empty one */
@@ -73,7 +73,7 @@ typedef struct li_consume_options {
     uint32_t attempts;           /* of a record (default: 10 with a destination, or LI_UNLIMITED_ATTEMPTS) */
     uint32_t timeout_ms;         /* of one attempt (default: 5 minutes) */
     uint32_t reserved;           /* 0 */
-    uint64_t flags;              /* LI_CONSUME_*. This and the later members are since 0.8 */
+    uint64_t flags;              /* LI_CONSUME_* */
 
     uint32_t batch_size;      /* the most records in one call, up to 10,000 (default: 1) */
     uint32_t batch_wait_ms;   /* how long a record waits for its batch to fill, up to 5 minutes (default: 0) */
@@ -101,7 +101,7 @@ LI_API li_status li_consume_options_init(li_consume_options *options, size_t siz
  *   mapping  receives the mapping, for the functions of mapping.h; may be NULL
  * Errors: LI_E_INVALID or LI_E_VALIDATION an argument; LI_E_NOTSUP the part has no consumer; LI_E_NOT_FOUND a local
  *         source does not exist; LI_E_CONFLICT the function's name is in use; LI_E_NOMEM; errors of the store.
- * Threads: any. Since 0.7. */
+ * Threads: any. */
 LI_API li_status li_consume(li_engine *engine, const li_part *part, const char *where, const char *name,
                             li_record_handler handler, const li_consume_options *options, li_mapping **mapping,
                             li_error *err);

@@ -48,7 +48,7 @@
  * To test several shards, give the source several in open, and let put choose the shard from group. Equal groups must get the same shard.
  *
  * The rules "model", "one-owner", "reconnect", "same-id", "over-limit", "jobs", "replace", "failed-index" and "unlocked" always report a failure,
- * but they report and count a success only if li_contract_init has selected them by name. Since 0.6. */
+ * but they report and count a success only if li_contract_init has selected them by name. */
 #ifndef LAMBDAINVOKE_CONTRACT_H
 #define LAMBDAINVOKE_CONTRACT_H
 

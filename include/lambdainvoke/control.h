@@ -29,12 +29,12 @@ typedef struct li_event_info {
     uint32_t system_failures;    /* throttles and system errors since the handler was last entered */
 } li_event_info;
 #define LI_EVENT_INFO_INIT { sizeof(li_event_info), { { 0 } }, { 0 }, { 0 }, 0u, 0u, 0u, 0, 0u, 0u, 0u }
-LI_API li_status li_event_info_init(li_event_info *info, size_t size); /* Since 0.3. */
+LI_API li_status li_event_info_init(li_event_info *info, size_t size);
 
 /* An event that waits or runs, by its request id. One that has ended is told by li_event_outcome.
  *   info  out
  * Errors: LI_E_NOT_FOUND it is not in the queue (any more); LI_E_NOTSUP the queue cannot list.
- * Threads: any, also inside a handler. Since 0.1. */
+ * Threads: any, also inside a handler. */
 LI_API li_status li_event_get(li_engine *engine, const li_id *id, li_event_info *info, li_error *err);
 
 enum { LI_EVENT_PAGE = 1000 }; /* events that one call of li_event_each gives at most */
@@ -44,7 +44,7 @@ enum { LI_EVENT_PAGE = 1000 }; /* events that one call of li_event_each gives at
  *   skip, max        a page: so many are passed over, at most so many are given, and at most LI_EVENT_PAGE
  *   each             may call the engine; info is borrowed for the call
  * Errors: LI_E_NOT_FOUND function; LI_E_NOTSUP the queue cannot list; LI_E_NOMEM. Nothing was given then.
- * Threads: any, also inside a handler. Since 0.1. */
+ * Threads: any, also inside a handler. */
 LI_API li_status li_event_each(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                size_t qualifier_len, uint64_t skip, size_t max,
                                void (*each)(void *user, const li_event_info *info), void *user, li_error *err);
@@ -53,10 +53,10 @@ LI_API li_status li_event_each(li_engine *engine, const char *name, size_t name_
  * Errors: LI_E_STATE it runs, or it has ended (detail says which); LI_E_NOT_FOUND unknown or forgotten; LI_E_NOTSUP the
  *         queue cannot lease by id; LI_E_NOMEM. Nothing has changed then. LI_E_UNKNOWN the queue has failed. A worker, a step or
  *         li_engine_free repeats the removal. Until that succeeds, the event counts as running, and may run after a restart.
- * Threads: any, also inside a handler. Spec: REL-1, REL-2. Since 0.1. */
+ * Threads: any, also inside a handler. Spec: REL-1, REL-2. */
 LI_API li_status li_event_cancel(li_engine *engine, const li_id *id, li_error *err);
 
-/* An event that has failed for good. Its texts and payload are valid during the callback. Since 0.4. */
+/* An event that has failed for good. Its texts and payload are valid during the callback. */
 typedef struct li_failed_event {
     size_t size;
     li_id id;
@@ -83,12 +83,12 @@ typedef int32_t (*li_failed_event_visitor)(void *user, const li_failed_event *ev
  *   name  a function's name without a qualifier; NULL: all functions
  *   each  may call the engine, for example to redrive or discard the event
  * Errors: LI_E_VALIDATION name; LI_E_NOMEM; those of the store. The events that can be read are listed even then.
- * Threads: any, also inside a handler; it waits for the store. Since 0.4. */
+ * Threads: any, also inside a handler; it waits for the store. */
 LI_API li_status li_event_each_failed(li_engine *engine, const char *name, size_t name_len, li_failed_event_visitor each, void *user,
                                       li_error *err);
 
 /* Delete an event from the list of li_event_each_failed.
- * Errors: LI_E_NOT_FOUND it is not there; those of the store. Threads: as li_event_each_failed. Since 0.4. */
+ * Errors: LI_E_NOT_FOUND it is not there; those of the store. Threads: as li_event_each_failed. */
 LI_API li_status li_event_discard(li_engine *engine, const li_id *id, li_error *err);
 
 /* Send a failed event again, as a new event with its own request ID, age and retries. An event can be redriven once.
@@ -101,7 +101,7 @@ LI_API li_status li_event_discard(li_engine *engine, const li_id *id, li_error *
  * Errors: LI_E_NOT_FOUND the event is unknown or forgotten, or the function is gone; LI_E_STATE the event waits, runs or has succeeded, or its
  *         payload is not kept (detail says which); those of li_invoke_event. Nothing has changed then. After an error of the store, the event may
  *         be both queued and listed; repeat the call.
- * Threads: any, also inside a handler. Spec: REL-3. Since 0.1. */
+ * Threads: any, also inside a handler. Spec: REL-3. */
 LI_API li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li_error *err);
 
 /* Pause: events are accepted and wait, none is started; those that run go on, and synchronous calls are served as before
@@ -109,7 +109,7 @@ LI_API li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new
  * limit end, and the others start in order. Pausing twice is pausing once. A removed function is not paused any more.
  * A function of li_consume starts no records while it is paused. Its pause is for this process, and is not stored.
  *   name  name or unqualified ARN
- * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION qualified name. Threads: any, also inside a handler. Since 0.1. */
+ * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION qualified name. Threads: any, also inside a handler. */
 LI_API li_status li_function_pause(li_engine *engine, const char *name, size_t name_len, li_error *err);
 LI_API li_status li_function_resume(li_engine *engine, const char *name, size_t name_len, li_error *err);
 
@@ -117,7 +117,7 @@ LI_API li_status li_function_resume(li_engine *engine, const char *name, size_t 
  * Those that run go on. What is accepted meanwhile may be among them.
  *   name      any form of INV-120      n_purged  out, may be NULL
  * Errors: LI_E_NOT_FOUND; LI_E_NOMEM some may be purged already; LI_E_UNKNOWN as for li_event_cancel, and the rest still wait.
- * Threads: any, also inside a handler. Spec: REL-2. Since 0.1. */
+ * Threads: any, also inside a handler. Spec: REL-2. */
 LI_API li_status li_function_purge(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                    size_t qualifier_len, uint64_t *n_purged, li_error *err);
 

@@ -8,7 +8,7 @@
  * A record has delivery.attempts attempts. The engine logs a warning when it discards one. By default, the event stays leased while its
  * record waits for a retry, and a shutdown waits for it too.
  *
- * Since 0.8, an engine with a durable queue and a real clock has a job queue's three delivery.* settings, until you set any of them.
+ * An engine with a durable queue and a real clock has a job queue's three delivery.* settings, until you set any of them.
  * li_config_get does not show that. A new record for a destination that does not exist is still discarded, and a stored one waits for it.
  *
  * With the setting delivery.queued, as in a job queue (jobs.h), a record whose first attempt fails is stored in the engine's queue. Its event
@@ -30,10 +30,10 @@
 extern "C" {
 #endif
 
-/* li_record.kind. LI_RECORD_MESSAGE (since 0.3) is what a topic, rule, schedule or bucket sends to a target that is not a function.
- * LI_RECORD_CONSUMED (since 0.7) is the dead letter of a consumer (consume.h). Its body is the record's value, and its group is the key; the
+/* li_record.kind. LI_RECORD_MESSAGE is what a topic, rule, schedule or bucket sends to a target that is not a function.
+ * LI_RECORD_CONSUMED is the dead letter of a consumer (consume.h). Its body is the record's value, and its group is the key; the
  * ptr of either may be NULL. Its attributes are the record's own, and then "lambdainvoke-origin" and "lambdainvoke-error".
- * Since 0.8, "lambdainvoke-time" and "lambdainvoke-group" follow if they are known. */
+ * "lambdainvoke-time" and "lambdainvoke-group" follow if they are known. */
 enum { LI_RECORD_DESTINATION = 1, LI_RECORD_DEAD_LETTER = 2, LI_RECORD_MESSAGE = 3, LI_RECORD_CONSUMED = 4 };
 
 #define LI_ATTRIBUTE_SYSTEM "System" /* type of attributes that a queue's own ("AWSTraceHeader"), not its users', are */
@@ -58,13 +58,13 @@ typedef struct li_record {
     const li_record_attribute *attributes; /* dead letter: RequestID, ErrorCode, ErrorMessage; else none */
     size_t n_attributes;
     li_slice trace;             /* X-Amzn-Trace-Id to carry on, with its lineage; empty: none */
-    li_slice folder;            /* the key prefix in an S3 bucket (default: aws/lambda/async/FUNCTION; INV-235, ESM-203). Since 0.2 */
-    char *error;                /* may be NULL; before it reports a failure, a destination may describe it here as a C string. Since 0.3 */
-    size_t error_size;          /* of that buffer. Since 0.3 */
-    li_slice group;             /* of a message: its MessageGroupId, or its partition key in a stream; empty: none. Since 0.3 */
-    li_slice deduplication_id;  /* of a message: its MessageDeduplicationId; empty: none. Since 0.3 */
-    li_slice mapping;           /* the UUID of the event source mapping that sends this failure record; empty: none. Since 0.3 */
-    li_slice properties;        /* of LI_RECORD_CONSUMED: what its source has passed to li_record_taker; or empty. Since 0.7 */
+    li_slice folder;            /* the key prefix in an S3 bucket (default: aws/lambda/async/FUNCTION; INV-235, ESM-203) */
+    char *error;                /* may be NULL; before it reports a failure, a destination may describe it here as a C string */
+    size_t error_size;          /* of that buffer */
+    li_slice group;             /* of a message: its MessageGroupId, or its partition key in a stream; empty: none */
+    li_slice deduplication_id;  /* of a message: its MessageDeduplicationId; empty: none */
+    li_slice mapping;           /* the UUID of the event source mapping that sends this failure record; empty: none */
+    li_slice properties;        /* of LI_RECORD_CONSUMED: what its source has passed to li_record_taker; or empty */
 } li_record;
 
 /* Called once for each put that returned LI_OK, from any thread, perhaps before put returns. LI_OK: it took the record.
@@ -73,8 +73,8 @@ typedef struct li_record {
  * The engine logs one warning for each outage, besides those for discarded records, and shows it in li_engine_check_backends (REL-110). */
 typedef void (*li_destination_done)(void *user, li_status status);
 
-/* LI_DESTINATION_REAL_ACCOUNTS (since 0.3): the destination does not get the ARNs of account 000000000000, which therefore stay local.
- * LI_DESTINATION_CALLBACK (since 0.9): it uses the application's variables, as li_destination_callback_new and C++ callables do. If the
+/* LI_DESTINATION_REAL_ACCOUNTS: the destination does not get the ARNs of account 000000000000, which therefore stay local.
+ * LI_DESTINATION_CALLBACK: it uses the application's variables, as li_destination_callback_new and C++ callables do. If the
  * setting close.callbacks is 0, a closed engine puts its records into the queue instead, without using up an attempt.
  * li_engine_check_backends shows its li_record.error, but the API's health route does not. */
 enum { LI_DESTINATION_DURABLE = 1, LI_DESTINATION_REAL_ACCOUNTS = 2, LI_DESTINATION_CALLBACK = 4 };
@@ -98,9 +98,9 @@ typedef struct li_destination {
 
 /* Make the engine know a destination by its target; replaces one of the same target.
  *   target       copied; 1..1024 bytes. One that ends in a colon has all targets that begin so and have no closer one:
- *                "arn:aws:sqs:" is all queues. Each record says its own. (since 0.2)
+ *                "arn:aws:sqs:" is all queues. Each record says its own.
  *   destination  ops are copied; self is the engine's from now on if ops->free is given (also on failure)
- * Errors: LI_E_INVALID, LI_E_NOMEM. Threads: any. Spec: INV-231. Since 0.1. */
+ * Errors: LI_E_INVALID, LI_E_NOMEM. Threads: any. Spec: INV-231. */
 LI_API li_status li_destination_add(li_engine *engine, const char *target, size_t target_len,
                                     const li_destination *destination, li_error *err);
 
@@ -123,14 +123,14 @@ typedef struct li_destination_info {
 } li_destination_info;
 
 /* All destinations in order of target, those too that a config named and that made themselves when first used. each() may call
- * the engine. Errors: LI_E_NOMEM. Threads: any. Spec: REL-64. Since 0.1. */
+ * the engine. Errors: LI_E_NOMEM. Threads: any. Spec: REL-64. */
 LI_API li_status li_destination_each(li_engine *engine, void (*each)(void *user, const li_destination_info *info), void *user);
 
-/* Make the engine forget a destination. Records on their way still arrive. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.1. */
+/* Make the engine forget a destination. Records on their way still arrive. Errors: LI_E_NOT_FOUND. Threads: any. */
 LI_API li_status li_destination_remove(li_engine *engine, const char *target, size_t target_len);
 
 /* A destination that calls you with each record; what you return is its answer. Called from any worker, or from
- * within a step of a driven engine. Errors: LI_E_NOMEM, LI_E_INVALID callback NULL. Since 0.1. */
+ * within a step of a driven engine. Errors: LI_E_NOMEM, LI_E_INVALID callback NULL. */
 typedef li_status (*li_record_callback)(void *user, const li_record *record);
 LI_API li_status li_destination_callback_new(li_record_callback callback, void *user, li_destination *destination);
 
@@ -141,7 +141,7 @@ LI_API li_status li_destination_callback_new(li_record_callback callback, void *
  *   path  copied; the directory exists
  *   io    ops are copied; self is the destination's from now on if ops->free is given (also on failure); NULL: the system's
  * Errors: LI_E_NOT_FOUND no such directory; LI_E_NOMEM; LI_E_INVALID, LI_E_NOTSUP io. A put: LI_E_NOSPC the disk is full, LI_E_FULL
- *         no descriptor is left (both are tried again), LI_E_DENIED, LI_E_IO. Threads: any. Spec: REL-7, REL-27, REL-102. Since 0.1. */
+ *         no descriptor is left (both are tried again), LI_E_DENIED, LI_E_IO. Threads: any. Spec: REL-7, REL-27, REL-102. */
 LI_API li_status li_destination_directory_new(const char *path, li_destination *destination, li_error *err);
 LI_API li_status li_destination_directory_on(const li_io *io, const char *path, li_destination *destination, li_error *err);
 

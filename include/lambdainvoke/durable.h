@@ -22,7 +22,7 @@ extern "C" {
 
 /* Enable durable functions for an engine. Call it once, before the engine's first step or li_engine_start. Stored
  * executions then resume.
- * Errors: LI_E_INVALID engine is NULL; LI_E_NOMEM; errors of the store. Threads: any. Since 0.2. */
+ * Errors: LI_E_INVALID engine is NULL; LI_E_NOMEM; errors of the store. Threads: any. */
 LI_API li_status li_durable_add(li_engine *engine, li_error *err);
 
 /* ---- inside a handler
@@ -40,7 +40,7 @@ LI_API li_status li_durable_add(li_engine *engine, li_error *err);
 typedef struct li_durable li_durable;
 
 /* Get the durable context of an invocation, or NULL if the function is not durable. The functions below fail for
- * NULL. Since 0.2. */
+ * NULL. */
 LI_API li_durable *li_durable_of(li_invocation *invocation);
 
 /* The body of a step or a child context. It calls li_durable_give and returns LI_DONE, or calls li_durable_fail and
@@ -48,28 +48,28 @@ LI_API li_durable *li_durable_of(li_invocation *invocation);
 typedef int32_t (*li_durable_work)(li_durable *durable, void *user);
 
 /* Set the result or the error of a step or child context. Both are copied, and the last call takes precedence. Errors:
- * LI_E_NOMEM. Since 0.2. */
+ * LI_E_NOMEM. */
 LI_API li_status li_durable_give(li_durable *durable, const char *data, size_t len);
 LI_API li_status li_durable_fail(li_durable *durable, const char *error_type, const char *message);
 
 /* Get the error of the operation that has last returned LI_FAILED, in the form of li_durable_info.error. It is valid until
- * the next operation, and may be empty after a timeout. Since 0.7. */
+ * the next operation, and may be empty after a timeout. */
 LI_API const char *li_durable_get_error(const li_durable *durable, size_t *len);
 
-/* Get the number of the current attempt of a step, starting at 1. Since 0.2. */
+/* Get the number of the current attempt of a step, starting at 1. */
 LI_API uint32_t li_durable_get_attempt(const li_durable *durable);
 
 /* Run a step and checkpoint its result. The result is stored when this returns. After a crash before that, the step
- * runs again. After a failed checkpoint, it runs again when the store works. Since 0.2. */
+ * runs again. After a failed checkpoint, it runs again when the store works. */
 LI_API int32_t li_durable_step(li_durable *durable, const char *name, li_durable_work work, void *user,
                                li_slice *result);
 
 /* Set the retry strategy for the following steps of this invocation. The policy is called as for a failed event, with
  * LI_FAULT_FUNCTION, and its delays are rounded up to seconds. Both arguments are borrowed until the invocation ends.
- * If policy is NULL, steps are not retried. Since 0.2. */
+ * If policy is NULL, steps are not retried. */
 LI_API void li_durable_set_retry(li_durable *durable, const li_retry_policy *policy, const li_retry_limits *limits);
 
-/* Suspend the execution for 1 second to 366 days. The duration is rounded up to seconds. Since 0.2. */
+/* Suspend the execution for 1 second to 366 days. The duration is rounded up to seconds. */
 LI_API int32_t li_durable_wait(li_durable *durable, const char *name, uint64_t duration_ns);
 
 /* The options of a callback, which an outside system completes with li_durable_answer or through the Lambda API. */
@@ -84,25 +84,25 @@ typedef struct li_durable_callback_options {
 #define LI_DURABLE_CALLBACK_OPTIONS_INIT { sizeof(li_durable_callback_options), 0u, 0u, NULL, NULL }
 LI_API li_status li_durable_callback_options_init(li_durable_callback_options *options, size_t size);
 
-/* Create a callback, and suspend the execution until the callback is completed or times out. Since 0.2. */
+/* Create a callback, and suspend the execution until the callback is completed or times out. */
 LI_API int32_t li_durable_callback(li_durable *durable, const char *name, const li_durable_callback_options *options,
                                    li_slice *result);
 
 /* Invoke another function (a chained invoke), and suspend the execution until it has responded. function is NAME or
- * NAME:QUALIFIER, and may be durable too. payload is JSON, and {NULL, 0} means {}. Since 0.2. */
+ * NAME:QUALIFIER, and may be durable too. payload is JSON, and {NULL, 0} means {}. */
 LI_API int32_t li_durable_invoke(li_durable *durable, const char *name, const char *function, li_slice payload,
                                  li_slice *result);
 
 /* Get the TenantId of the chained invoke that caused an invocation, or "" if it has none, and return its length. A
  * runtime process receives it as Lambda-Runtime-Aws-Tenant-Id. Tenants share execution environments unless the function
  * has LI_FUNCTION_PER_TENANT.
- * Threads: any. Spec: DUR-83. Since 0.2. */
+ * Threads: any. Spec: DUR-83. */
 enum { LI_DURABLE_TENANT_SIZE = 257 };
 LI_API size_t li_durable_get_tenant(const li_invocation *invocation, char tenant[LI_DURABLE_TENANT_SIZE]);
 
 /* Run several operations in a child context. work uses the child context and returns in the same way as a handler. Once
  * the child has completed, only its result is replayed. For parallel branches, call this once for each, and return
- * LI_PENDING if any of the calls did. Since 0.2. */
+ * LI_PENDING if any of the calls did. */
 LI_API int32_t li_durable_child(li_durable *durable, const char *name, li_durable_work work, void *user,
                                 li_slice *result);
 
@@ -118,7 +118,7 @@ LI_API int32_t li_durable_child(li_durable *durable, const char *name, li_durabl
     X(LI_DURABLE_PAUSED, 7, "PAUSED")
 #define LI_DURABLE_ENUM(name, value, text) name = (value),
 enum { LI_DURABLE_STATUS_MAP(LI_DURABLE_ENUM) LI_DURABLE_STATUS_END_ };
-/* Get AWS's name of a status, or "" for an unknown value. Threads: any; pure. Since 0.2. */
+/* Get AWS's name of a status, or "" for an unknown value. Threads: any; pure. */
 LI_API const char *li_durable_status_name(int32_t status);
 
 enum { LI_DURABLE_ARN_SIZE = 400 };
@@ -167,24 +167,24 @@ LI_API li_status li_durable_options_init(li_durable_options *options, size_t siz
  * Errors: those of li_invoke_event; LI_E_VALIDATION the execution name is invalid; LI_E_CONFLICT an execution of that
  *         name exists with another payload or version, and arn receives its ARN; LI_E_INVALID the function is not
  *         durable. After an error, nothing has started and ended is not called.
- * Threads: any. Spec: DUR-3 to 7. Since 0.2. */
+ * Threads: any. Spec: DUR-3 to 7. */
 LI_API li_status li_durable_start(li_engine *engine, const char *name, size_t name_len, const char *payload,
                                   size_t payload_len, const li_durable_options *options, char arn[LI_DURABLE_ARN_SIZE],
                                   li_error *err);
 
 /* Describe the execution with this ARN (GetDurableExecution). Errors: LI_E_NOT_FOUND; errors of the store. Threads:
- * any. Since 0.2. */
+ * any. */
 LI_API li_status li_durable_get(li_engine *engine, const char *arn, size_t arn_len, li_durable_told told, void *user,
                                 li_error *err);
 
 /* List all executions, or those of one function. The newest comes first, unless is_oldest_first is set. Threads:
- * any. Since 0.2. */
+ * any. */
 LI_API li_status li_durable_each(li_engine *engine, const char *function, size_t function_len, int32_t is_oldest_first,
                                  li_durable_told told, void *user, li_error *err);
 
 /* Stop an execution (StopDurableExecution). error has the form of li_durable_info.error, and may be empty. An execution
  * that has ended is not changed.
- * Errors: LI_E_NOT_FOUND; LI_E_JSON. Threads: any. Spec: DUR-94. Since 0.2. */
+ * Errors: LI_E_NOT_FOUND; LI_E_JSON. Threads: any. Spec: DUR-94. */
 LI_API li_status li_durable_stop(li_engine *engine, const char *arn, size_t arn_len, li_slice error, li_error *err);
 
 /* The options for pausing and resuming an execution. */
@@ -205,20 +205,20 @@ LI_API li_status li_durable_pause_options_init(li_durable_pause_options *options
  *   options  may be NULL
  * Errors: LI_E_NOT_FOUND; LI_E_STATE the execution is already paused or has ended; LI_E_VALIDATION a text is too long;
  *         errors of the store.
- * Threads: any. Spec: DUR-95. Since 0.2. */
+ * Threads: any. Spec: DUR-95. */
 LI_API li_status li_durable_pause(li_engine *engine, const char *arn, size_t arn_len,
                                   const li_durable_pause_options *options, li_error *err);
 
 /* Resume a paused execution. The function is invoked again if the pause interrupted an invocation, or if an operation
  * completed during it.
  *   options  may be NULL; its flags must be 0
- * Errors: those of li_durable_pause; LI_E_STATE the execution is not paused. Threads: any. Spec: DUR-95. Since 0.2. */
+ * Errors: those of li_durable_pause; LI_E_STATE the execution is not paused. Threads: any. Spec: DUR-95. */
 LI_API li_status li_durable_resume(li_engine *engine, const char *arn, size_t arn_len,
                                    const li_durable_pause_options *options, li_error *err);
 
 /* Delete an execution that has ended, before its retention period is over.
  * Errors: LI_E_NOT_FOUND; LI_E_STATE the execution has not ended, or its result is still being delivered; errors of the
- *         store. Threads: any. Spec: DUR-96. Since 0.2. */
+ *         store. Threads: any. Spec: DUR-96. */
 LI_API li_status li_durable_remove(li_engine *engine, const char *arn, size_t arn_len, li_error *err);
 
 /* The metrics of all executions since the engine was created. The engine's metrics sink also receives each sample under
@@ -240,7 +240,7 @@ typedef struct li_durable_metrics {
 } li_durable_metrics;
 #define LI_DURABLE_METRICS_INIT { sizeof(li_durable_metrics), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 LI_API li_status li_durable_metrics_init(li_durable_metrics *metrics, size_t size);
-/* Read the metrics. Errors: LI_E_MISUSE li_durable_add was not called. Threads: any. Spec: DUR-115. Since 0.2. */
+/* Read the metrics. Errors: LI_E_MISUSE li_durable_add was not called. Threads: any. Spec: DUR-115. */
 LI_API li_status li_durable_metrics_get(li_engine *engine, li_durable_metrics *metrics);
 
 /* ---- jobs, which stop many executions of a function (DUR-97) */
@@ -253,7 +253,7 @@ LI_API li_status li_durable_metrics_get(li_engine *engine, li_durable_metrics *m
     X(LI_DURABLE_JOB_FAILED, 5, "FAILED")                \
     X(LI_DURABLE_JOB_TIMED_OUT, 6, "TIMED_OUT")
 enum { LI_DURABLE_JOB_STATUS_MAP(LI_DURABLE_ENUM) LI_DURABLE_JOB_STATUS_END_ };
-/* Get AWS's name of a job status, or "" for an unknown value. Threads: any; pure. Since 0.2. */
+/* Get AWS's name of a job status, or "" for an unknown value. Threads: any; pure. */
 LI_API const char *li_durable_job_status_name(int32_t status);
 
 /* The flags select which executions a job stops. With DRY_RUN, the job only counts them. */
@@ -285,23 +285,23 @@ typedef void (*li_durable_job_told)(void *user, const li_durable_job *job);
  *         is an alias, flags selects no status, or started_before_ms is more than 15 minutes in the future;
  *         LI_E_VALIDATION the reason is too long; LI_E_CONFLICT another job is running for these executions; LI_E_FULL
  *         five jobs are already running; errors of the store.
- * Threads: any. Spec: DUR-97. Since 0.2. */
+ * Threads: any. Spec: DUR-97. */
 LI_API li_status li_durable_stop_all(li_engine *engine, const li_durable_job *wanted, li_durable_job_told told,
                                      void *user, li_error *err);
 
-/* List all jobs, or those of one function, newest first. function is a plain name. Threads: any. Since 0.2. */
+/* List all jobs, or those of one function, newest first. function is a plain name. Threads: any. */
 LI_API li_status li_durable_job_each(li_engine *engine, const char *function, size_t function_len,
                                      li_durable_job_told told, void *user, li_error *err);
 
 /* Cancel a job. The executions that it has already stopped remain stopped. told is called as by li_durable_stop_all.
- * Errors: LI_E_NOT_FOUND; LI_E_STATE the job has already finished; errors of the store. Threads: any. Since 0.2. */
+ * Errors: LI_E_NOT_FOUND; LI_E_STATE the job has already finished; errors of the store. Threads: any. */
 LI_API li_status li_durable_job_cancel(li_engine *engine, const char *job_id, size_t job_id_len,
                                        li_durable_job_told told, void *user, li_error *err);
 
 /* Complete a callback with a success or a failure, or send a heartbeat for it.
  *   data  the result, which may be any text; or the error, in the form of li_durable_info.error
  * Errors: LI_E_STATE the callback is already closed; LI_E_INVALID the callback does not exist; LI_E_JSON. Threads: any.
- *         Spec: DUR-71 to 75. Since 0.2. */
+ *         Spec: DUR-71 to 75. */
 enum { LI_DURABLE_SUCCEED = 1, LI_DURABLE_FAIL = 2, LI_DURABLE_HEARTBEAT = 3 };
 LI_API li_status li_durable_answer(li_engine *engine, const char *callback_id, size_t callback_id_len, int32_t what,
                                    const char *data, size_t len, li_error *err);
@@ -336,7 +336,7 @@ LI_API li_status li_durable_answer(li_engine *engine, const char *callback_id, s
     X(LI_DURABLE_EXECUTION_RESUMED, 26, "ExecutionResumed")
 enum { LI_DURABLE_EVENT_MAP(LI_DURABLE_ENUM) LI_DURABLE_EVENT_END_ };
 #undef LI_DURABLE_ENUM
-/* Get AWS's name of an event type, or "" for an unknown value. Threads: any; pure. Since 0.2. */
+/* Get AWS's name of an event type, or "" for an unknown value. Threads: any; pure. */
 LI_API const char *li_durable_event_name(int32_t kind);
 
 /* One event of an execution's history. It is valid only during the callback. Members that do not apply are empty or
@@ -367,7 +367,7 @@ typedef struct li_durable_event {
 
 /* Read the history of an execution, oldest event first (GetDurableExecutionHistory). each returns non-zero to stop, and
  * must not call the engine.
- * Errors: those of li_durable_get. Threads: any. Spec: DUR-100 to 107. Since 0.2. */
+ * Errors: those of li_durable_get. Threads: any. Spec: DUR-100 to 107. */
 LI_API li_status li_durable_history(li_engine *engine, const char *arn, size_t arn_len,
                                     int32_t (*each)(void *user, const li_durable_event *event), void *user,
                                     li_error *err);
@@ -383,7 +383,7 @@ LI_API li_status li_durable_history(li_engine *engine, const char *arn, size_t a
  *         StepStarted "charge" expected, got "reserve"; LI_E_JSON; LI_E_INVALID the text is not a history, the history
  *         has no data, or the function is not durable; LI_E_NOTSUP the function runs in a process, so use
  *         li_durable_replay_program; those of li_invoke.
- * Threads: any. Since 0.2. */
+ * Threads: any. */
 LI_API li_status li_durable_replay(li_engine *engine, const char *name, size_t name_len, const char *history,
                                    size_t history_len, li_error *err);
 
@@ -396,7 +396,7 @@ LI_API li_status li_durable_replay(li_engine *engine, const char *name, size_t n
  *           follow, or null. Operations that are not in the event must not run. Status is that of the function's
  *           response
  * If run returns an error, the replay ends with that status and err. Errors: those of li_durable_replay. Threads:
- * any. Since 0.2. */
+ * any. */
 typedef li_status (*li_durable_program)(void *user, li_slice event, li_slice *answer, li_error *err);
 LI_API li_status li_durable_replay_program(li_engine *engine, const char *name, size_t name_len, const char *history,
                                            size_t history_len, li_durable_program run, void *user, li_error *err);
@@ -407,7 +407,7 @@ LI_API li_status li_durable_replay_program(li_engine *engine, const char *name, 
  *   client_token  may be empty
  *   marker        empty for the first page
  * Errors: LI_E_INVALID with AWS's message in err; LI_E_JSON; errors of the store, after which nothing has changed.
- * Threads: any. Spec: DUR-40 to 54, DUR-93. Since 0.2. */
+ * Threads: any. Spec: DUR-40 to 54, DUR-93. */
 LI_API li_status li_durable_checkpoint(li_engine *engine, const char *arn, size_t arn_len, li_slice token,
                                        li_slice client_token, li_slice updates,
                                        void (*told)(void *user, const char *json, size_t len), void *user,

@@ -26,7 +26,7 @@ typedef struct li_codec {
 } li_codec;
 
 /* The library's own implementation of these hashes. Give it as li_engine_options.codec, so that SQS events have md5OfBody. It is never
- * freed. Threads: any. Since 0.3. */
+ * freed. Threads: any. */
 LI_API const li_codec *li_codec_builtin(void);
 
 typedef struct li_engine_options {
@@ -54,14 +54,14 @@ LI_API li_status li_engine_options_init(li_engine_options *options, size_t size)
  *   options  borrowed for the call (what it points to as said above); NULL: defaults
  *   engine   out: owned by the caller, li_engine_free
  * Errors: LI_E_NOMEM; LI_E_INVALID options (detail); LI_E_NOTSUP unknown members; what the queue's open returns.
- * Threads: any. Since 0.1. */
+ * Threads: any. */
 LI_API li_status li_engine_new(li_engine **engine, const li_engine_options *options, li_error *err);
 
 /* End the engine and all it owns: functions, triggers, mappings, local queues, backends. NULL is fine. Events still in
  * a queue in memory are dropped with reason engine-freed, one journal line each; in a durable queue they stay.
  * The numbers of lost events, local messages and records are reported as warnings (log.h), or at LI_LOG_INFO on a virtual clock.
  * Errors: LI_E_BUSY work in flight (a handler runs, an event is leased) or threads run: call li_engine_shutdown first.
- * Threads: one, when no other call is under way. Spec: REL-43, REL-65. Since 0.1. */
+ * Threads: one, when no other call is under way. Spec: REL-43, REL-65. */
 LI_API li_status li_engine_free(li_engine *engine);
 
 /* Free an engine although it has unfinished work. Call it in the teardown of a test whose callback may have left by longjmp, as a failed
@@ -71,7 +71,7 @@ LI_API li_status li_engine_free(li_engine *engine);
  * Never call it inside a callback of the engine, or after a longjmp out of an allocator or a method of a queue or a store.
  * Errors: LI_E_STATE the jump left a journal listener or li_engine_free, so the engine cannot be freed safely; it has only let go of its
  *         clock. LI_E_TIMEOUT a handler still runs on a worker thread after 10 seconds; call again. LI_E_FORKED.
- * Threads: one, when no other call is under way. Since 0.3. */
+ * Threads: one, when no other call is under way. */
 LI_API li_status li_engine_discard(li_engine *engine);
 
 /* In a child of fork: close the engine's descriptors there. What it stores, its sockets and its threads stay the parent's; the
@@ -81,7 +81,7 @@ LI_API li_status li_engine_discard(li_engine *engine);
  * To daemonize, fork before li_engine_start and while no other thread uses SQLite. This call then also closes a queue in SQLite, and the child
  * can open that file again once the parent has ended. Any other child cannot open it before an exec. Other processes can, because fork
  * closes the file's lock and control socket in the child. After _Fork or a raw clone, only this call closes them.
- * Threads: the child's one. Spec: REL-48. Since 0.1. */
+ * Threads: the child's one. Spec: REL-48. */
 LI_API void li_engine_abandon(li_engine *engine);
 
 /* Threaded mode: start n worker threads (1..1024). As many handlers run at once; one that waits for an invocation of its own gives
@@ -89,7 +89,7 @@ LI_API void li_engine_abandon(li_engine *engine);
  * handler of these runs for a crash in a function. A process that a function starts there inherits that: call pthread_sigmask or
  * posix_spawnattr_setsigmask first, or SIGTERM does not end it.
  * Errors: LI_E_INVALID engine is NULL, n is out of range, or the clock is virtual or cannot wait; LI_E_STATE it is started, stopping or closed;
- *         LI_E_NOMEM threads cannot be made: none is left; LI_E_NOTSUP on WebAssembly. Threads: any. Spec: REL-49. Since 0.1. */
+ *         LI_E_NOMEM threads cannot be made: none is left; LI_E_NOTSUP on WebAssembly. Threads: any. Spec: REL-49. */
 LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err);
 
 /* Run a service until SIGTERM or SIGINT, and then do li_engine_shutdown. Call it at the end of main, and li_engine_free after it.
@@ -102,7 +102,7 @@ LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error
  *   grace_ms   the deadline of the shutdown; 0: 8 seconds, because Docker kills a process after 10
  * Errors: LI_E_TIMEOUT handlers still run, and may use main's variables: call fflush(stdout) and _Exit(1). LI_E_STATE another thread is in this
  *         function, or the engine is stopping. LI_E_NOTSUP on Windows and WebAssembly. Those of li_engine_start and li_engine_shutdown.
- * Threads: one in a process. Since 0.9. */
+ * Threads: one in a process. */
 LI_API li_status li_engine_serve(li_engine *engine, uint32_t n_workers, uint64_t grace_ms, li_error *err);
 
 /* Finish the running work, store its results and end the workers, within one deadline. Call li_engine_free next.
@@ -115,7 +115,7 @@ LI_API li_status li_engine_serve(li_engine *engine, uint32_t n_workers, uint64_t
  * Errors: LI_E_TIMEOUT handlers still run or are pending; err and the log name their functions. The engine cannot be freed, so exit with _Exit.
  *         Their stored jobs then run again and use no attempt, and the work in memory has been reported as lost. To wait longer for
  *         the handlers instead, call this again. LI_E_MISUSE inside a handler or callback.
- * Threads: one at a time. Since 0.9. */
+ * Threads: one at a time. */
 LI_API li_status li_engine_shutdown(li_engine *engine, uint64_t deadline_ms, uint64_t *n_left, li_error *err);
 
 /* The second step of li_engine_shutdown, for a binding or for a pause of the workers. Unlike that call, it starts no event that waits in memory.
@@ -134,7 +134,7 @@ LI_API li_status li_engine_shutdown(li_engine *engine, uint64_t deadline_ms, uin
  *         counting as poison.
  *         Inside a handler, the call only requests the stop and returns LI_OK. A driven engine returns LI_OK, unless it is being
  *         drained and still has work.
- * Threads: any. Spec: REL-43, REL-46, REL-65. Since 0.1. */
+ * Threads: any. Spec: REL-43, REL-46, REL-65. */
 LI_API li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
                                 void (*report)(void *user, const li_id *id, const char *function), void *user);
 
@@ -143,7 +143,7 @@ LI_API li_status li_engine_stop(li_engine *engine, uint64_t deadline_ms,
  * A draining engine starts no events from a durable queue and no batches from sources that outlive the process. It continues with events
  * and local messages that are in memory only, because they would be lost, and with durable functions while a caller waits for one.
  * It accepts all calls and events, so that running handlers can use it from anywhere. Turn other callers away yourself.
- * Errors: LI_E_BUSY work is running or due. Threads: any. Spec: REL-65. Since 0.3. */
+ * Errors: LI_E_BUSY work is running or due. Threads: any. Spec: REL-65. */
 LI_API li_status li_engine_drain(li_engine *engine);
 
 /* Returns 1 if li_engine_close may interrupt this pending invocation. It runs under a lock, and must not call the engine. */
@@ -157,10 +157,10 @@ typedef int32_t (*li_interruptible)(void *user, const li_invocation *invocation)
  * On a virtual clock it is not stepped, and events stay unfinished. After 5 seconds, it logs what it waits for, without a logger to stderr.
  *   grace_ms       real milliseconds; 0: only refuse new work, until a later call completes the stop
  *   may_interrupt  chooses among the invocations of an engine with workers, which waits for the others; NULL: all
- * Errors: LI_E_MISUSE inside a handler or callback, where the call only refuses new work; LI_E_FORKED. Threads: one at a time. Since 0.8. */
+ * Errors: LI_E_MISUSE inside a handler or callback, where the call only refuses new work; LI_E_FORKED. Threads: one at a time. */
 LI_API li_status li_engine_close(li_engine *engine, uint64_t grace_ms, li_interruptible may_interrupt, void *user);
 
-/* Returns 1 while the engine is being stopped or drained, and otherwise 0. A long handler can check it and end early. Threads: any. Since 0.5. */
+/* Returns 1 while the engine is being stopped or drained, and otherwise 0. A long handler can check it and end early. Threads: any. */
 LI_API int32_t li_engine_is_stopping(const li_engine *engine);
 
 /* Run due work on this thread, in an engine without workers. Neither call moves a virtual clock or waits for later work.
@@ -169,14 +169,14 @@ LI_API int32_t li_engine_is_stopping(const li_engine *engine);
  * li_engine_run_until_idle steps until nothing is due. It has no bound, so it suits tests and batch programs, but starves an event loop.
  *   n_done  receives the number of steps that ran something; may be NULL
  * Errors: LI_E_MISUSE from inside a handler or callback; LI_E_STATE the engine has threads.
- * Threads: one at a time. Since 0.1. */
+ * Threads: one at a time. */
 LI_API li_status li_engine_step(li_engine *engine, uint64_t *n_done);
 LI_API li_status li_engine_run_until_idle(li_engine *engine, uint64_t *n_done);
 
 /* When the next thing is due, as the clock's monotonic reading; LI_NEVER: nothing. A past value: now.
  * The engine notices a step of the wall clock, or a suspend, only when it runs. So a loop that sleeps until this time should
  * limit its sleep to a few seconds. li_engine_fd does that by itself.
- * Threads: any. Since 0.1. */
+ * Threads: any. */
 LI_API uint64_t li_engine_next_deadline(li_engine *engine);
 
 /* Get a descriptor for your event loop. It becomes readable when work is due, and stays readable until li_engine_step has run all of that.
@@ -185,7 +185,7 @@ LI_API uint64_t li_engine_next_deadline(li_engine *engine);
  * It belongs to the engine, so do not read or close it. On POSIX systems other than Linux, the first call starts a helper thread.
  * Errors: a negative li_status instead of a descriptor; LI_E_NOTSUP on Windows and WebAssembly, where li_engine_next_deadline
  *         tells when to step.
- * Threads: any. Since 0.1. */
+ * Threads: any. */
 LI_API int32_t li_engine_fd(li_engine *engine);
 
 /* Count what holds a virtual clock: the invocations of poll mode, those held by li_invocation_hold_clock, and the due events that li_next
@@ -205,7 +205,7 @@ LI_API const char *li_engine_get_account(const li_engine *engine);
  * full, and one without a check method also after an error of its put. Both last until a put succeeds, or none has failed for 30 seconds.
  * Errors: LI_E_NOSPC the disk or its quota is full; LI_E_IO the disk or the queue has failed, or an SQLite file or its log has been deleted
  *         or replaced; LI_E_FORKED.
- * Threads: any. Spec: REL-25. Since 0.2. */
+ * Threads: any. Spec: REL-25. */
 LI_API li_status li_engine_check(li_engine *engine, li_error *err);
 
 /* Check whether a call of the queue, the store, the retry policy, a destination or a source has failed, or has had no response for 45 real seconds.
@@ -216,14 +216,14 @@ LI_API li_status li_engine_check(li_engine *engine, li_error *err);
  * their timeouts or by another process. A shared queue's functions count only where they have a handler, and a virtual clock's never do.
  * A mapping fails the check if it has work and makes no progress, or lacks its on-failure destination.
  * Errors: LI_E_IO err->subject names the backend or the function, and err->text the method or the cause; LI_E_FORKED.
- * Threads: any. Spec: REL-110. Since 0.6. */
+ * Threads: any. Spec: REL-110. */
 LI_API li_status li_engine_check_backends(li_engine *engine, li_error *err);
 
 /* Settings and limits, one table (lambdainvoke-limits(7)): name, default, lowest, highest.
  * set changes one from now on; what is there already stays, and a limit cannot be set below what is in use.
  * Errors: LI_E_NOT_FOUND no such name; LI_E_VALIDATION out of range; LI_E_BUSY more is in use (detail LIMIT_IN_USE), or
  *         less than limits.min_unreserved would be left beside what is reserved and provisioned (detail RESERVED_MINIMUM). Nothing
- *         has changed then. Threads: any. Spec: INV-301, REL-60, REL-61. Since 0.1. */
+ *         has changed then. Threads: any. Spec: INV-301, REL-60, REL-61. */
 LI_API li_status li_config_get(li_engine *engine, const char *name, int64_t *value);
 LI_API li_status li_config_set(li_engine *engine, const char *name, int64_t value, li_error *err);
 typedef struct li_config_row {

@@ -54,7 +54,7 @@ typedef struct li_event_request {
     const li_invoke_options *options; /* qualifier, trace, not_before_ms, flags; NULL: none */
 } li_event_request;
 #define LI_EVENT_REQUEST_INIT { sizeof(li_event_request), { NULL, 0 }, { NULL, 0 }, NULL }
-LI_API li_status li_event_request_init(li_event_request *request, size_t size); /* Since 0.3. */
+LI_API li_status li_event_request_init(li_event_request *request, size_t size);
 
 /* Put an event into the queue of a function.
  *   payload, options  borrowed for the call (type is ignored)
@@ -70,13 +70,13 @@ LI_API li_status li_event_request_init(li_event_request *request, size_t size); 
  * With a key: LI_E_BUSY the first event is being accepted just now (with a unique key, li_invoke_event waits for that, except inside
  * on_accepted); LI_E_FULL limits.idempotency_keys; LI_E_NOTSUP a durable or shared queue lacks LI_QUEUE_UNIQUE_KEYS.
  *
- * With the flag LI_INVOKE_REPLACE and a unique_key, the newer event wins (since 0.6). If the first event waits, it keeps its ID, gets the new
+ * With the flag LI_INVOKE_REPLACE and a unique_key, the newer event wins. If the first event waits, it keeps its ID, gets the new
  * payload and time, and begins its attempts anew; the call counts as a duplicate. If the first event runs, the new one is queued as its
  * successor, takes over the key, and does not start before that attempt has ended. The first event is then not retried, but dropped with
  * LI_DROP_REPLACED, also if its process dies. It still fails for good if that was its last attempt. With the
  * flag: LI_E_INVALID there is no unique_key, the batch has other events, or the function is durable; LI_E_NOTSUP the queue cannot replace.
  *
- * Threads: any, also inside a handler. Concurrency is not looked at (INV-201). Spec: REL-18. Since 0.1. */
+ * Threads: any, also inside a handler. Concurrency is not looked at (INV-201). Spec: REL-18. */
 LI_API li_status li_event_submit(li_engine *engine, const char *name, size_t name_len, const char *payload,
                                  size_t payload_len, const li_invoke_options *options, li_event_accepted on_accepted,
                                  void *user, li_error *err);
@@ -97,11 +97,11 @@ LI_API li_status li_invoke_event(li_engine *engine, const char *name, size_t nam
  *   requests  borrowed for the call
  *   ids       out, may be NULL: as for li_event_submit_batch, but the first entry always names an event
  *   n_queued  out, may be NULL: how many of the events are new; the others were duplicates
- * Errors: as li_invoke_event. Threads: any, also inside a handler. Since 0.5. */
+ * Errors: as li_invoke_event. Threads: any, also inside a handler. */
 LI_API li_status li_invoke_events(li_engine *engine, const li_event_request *requests, size_t n, li_id *ids, size_t *n_queued,
                                   li_error *err);
 
-#define LI_UNLIMITED INT64_MAX /* for max_retries and max_age_s. Since 0.4 */
+#define LI_UNLIMITED INT64_MAX /* for max_retries and max_age_s */
 
 /* An event invoke config: how the events of a function and qualifier are retried, and where their results go. -1 and {NULL, 0} mean "not set".
  * The defaults below are those of the settings async.*, which a job queue changes (jobs.h).
@@ -115,9 +115,9 @@ typedef struct li_event_config {
     int64_t max_age_s;         /* 1 or more, counted from when the event was first due (default: 21600) */
     int64_t max_retries;       /* 0 or more (default: 2). From 1,966,303 on, it acts as LI_UNLIMITED */
     int64_t backoff_ms;        /* the wait before the first retry, which doubles with each further one. 0: Lambda's waits of 1, 2, 3 …
-                                * minutes (default: 0). Since 0.4 */
-    int64_t backoff_max_ms;    /* the longest wait; it needs backoff_ms (default, or 0: no cap). Since 0.4 */
-    int64_t jitter_percent;    /* 0 to 100: each wait is shortened by a random part of up to this size (default: 0). Since 0.4 */
+                                * minutes (default: 0) */
+    int64_t backoff_max_ms;    /* the longest wait; it needs backoff_ms (default, or 0: no cap) */
+    int64_t jitter_percent;    /* 0 to 100: each wait is shortened by a random part of up to this size (default: 0) */
 } li_event_config;
 #define LI_EVENT_CONFIG_INIT { sizeof(li_event_config), { NULL, 0 }, { NULL, 0 }, -1, -1, -1, -1, -1 }
 LI_API li_status li_event_config_init(li_event_config *config, size_t size);
@@ -131,7 +131,7 @@ typedef struct li_event_config_info {
     int64_t max_age_s;         /* -1: not set */
     int64_t max_retries;       /* -1: not set */
     uint64_t modified_ms;
-    int64_t backoff_ms;        /* these three are 0 if not set. Since 0.4 */
+    int64_t backoff_ms;        /* these three are 0 if not set */
     int64_t backoff_max_ms;
     int64_t jitter_percent;
 } li_event_config_info;
@@ -143,7 +143,7 @@ typedef struct li_event_config_info {
  *   info       out, may be NULL
  * Errors: LI_E_VALIDATION ranges, ARN; LI_E_INVALID nothing set, self as destination, unknown or wrong destination (detail);
  *         LI_E_NOT_FOUND function (put) or config (get, update, remove); LI_E_NOMEM. Nothing has changed then.
- * Threads: any. Spec: INV-213, 214, 233, 234, 250..254. Since 0.1. */
+ * Threads: any. Spec: INV-213, 214, 233, 234, 250..254. */
 LI_API li_status li_event_config_put(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                      size_t qualifier_len, const li_event_config *config, li_event_config_info *info,
                                      li_error *err);
@@ -192,7 +192,7 @@ LI_API void li_outcome_fini(li_outcome *outcome);
  * those that wait in a durable queue, and of those that had ended when the engine was freed the newest 1024, if its store has submit.
  * With PostgreSQL on a real clock, it queries the database about an event that may be with another process. The attempts made there are not
  * listed, starts is a lower bound, and ended_ms is the time of the call. If such an event has not ended, li_engine_fd is readable again in 100 ms.
- * Errors: LI_E_NOT_FOUND unknown or forgotten; LI_E_NOMEM. Threads: any. Since 0.1. */
+ * Errors: LI_E_NOT_FOUND unknown or forgotten; LI_E_NOMEM. Threads: any. */
 LI_API li_status li_event_outcome(li_engine *engine, const li_id *id, li_outcome *outcome);
 
 /* How many events there are in each state. accepted == pending + leased + succeeded + delivered + dropped, at any instant in driven
@@ -207,7 +207,7 @@ typedef struct li_event_counts {
     uint64_t dropped;
 } li_event_counts;
 #define LI_EVENT_COUNTS_INIT { sizeof(li_event_counts), 0u, 0u, 0u, 0u, 0u, 0u }
-LI_API li_status li_event_counts_init(li_event_counts *counts, size_t size); /* Since 0.3. */
+LI_API li_status li_event_counts_init(li_event_counts *counts, size_t size);
 LI_API li_status li_event_count(li_engine *engine, li_event_counts *counts);
 
 #ifdef __cplusplus

@@ -17,10 +17,10 @@ enum { LI_DONE = 0, LI_PENDING = 1, LI_FAILED = 2 }; /* what a handler or run an
 enum { LI_GONE = 3 }; /* returned by run if the environment exited while it was idle. The engine then initializes a new one */
 
 /* A capability: the thread that completes a pending invocation holds no lock that a caller could take. The engine may then notify the caller on
- * that thread, which saves a switch to a worker. Since 0.2. */
+ * that thread, which saves a switch to a worker. */
 enum { LI_EXECUTOR_TELLS = 1 };
 /* A capability: an environment of a function with LI_FUNCTION_MANAGED outlives a timeout. If cancel completes the invocation, the engine uses
- * the environment again instead of retiring it. Since 0.3. */
+ * the environment again instead of retiring it. */
 enum { LI_EXECUTOR_MANAGED = 2 };
 
 /* One environment is used by one thread at a time; different environments by many. None may be called under a lock of
@@ -36,11 +36,11 @@ typedef struct li_executor_ops {
     void (*cancel)(void *self, li_invocation *invocation, void *environment);       /* deadline passed; NULL: flag only */
     void (*retire)(void *self, void *environment, int32_t reason);                  /* required; LI_RETIRE_* */
     /* Cancels an init that returned LI_PENDING, after its timeout or when memory runs out. Once this returns, init is invalid and
-     * li_init_complete must not be called. environment is the value that init set, and you must free it. Since 0.2. */
+     * li_init_complete must not be called. environment is the value that init set, and you must free it. */
     void (*cancel_init)(void *self, li_init *init, void *environment);
     /* Returns whether this process can run a function, or 0 with the reason in why. Only an engine whose queue has LI_QUEUE_SHARED asks, and it
      * leaves the function's events and records to other processes while the result is 0. attributes is the function's JSON object. It may block.
-     * NULL: always. Since 0.3. */
+     * NULL: always. */
     int32_t (*can_run)(void *self, const struct li_function_info *function, const char *attributes, size_t attributes_len, li_error *why);
 } li_executor_ops;
 
@@ -56,7 +56,7 @@ typedef struct li_executor {
  *   scheme    2 to 32 characters without a colon, and not "poll"
  *   executor  copied; its self must live as long as the engine
  * Errors: LI_E_INVALID the scheme is invalid, or a method is missing; LI_E_CONFLICT the scheme already has an executor; LI_E_NOMEM. Threads:
- *         any. Since 0.2. */
+ *         any. */
 LI_API li_status li_executor_register(li_engine *engine, const char *scheme, size_t scheme_len, const li_executor *executor,
                                       li_error *err);
 

@@ -27,15 +27,15 @@ enum {
     LI_EXPLORE_DELAY = 16, /* "delay": wait for LI_EXPLORE_DELAY_MS before the call, without a timeout */
     LI_EXPLORE_PAUSE = 32, /* no fault: deliveries overlap, so wait for a millisecond before the call */
     LI_EXPLORE_COLD_START = 256,    /* "cold_start": forget all state in memory. Offer it alone, before any work */
-    LI_EXPLORE_LOST_RESPONSE = 4096 /* "lost_response": make the call, and then fail as after a timeout. Since 0.5 */
+    LI_EXPLORE_LOST_RESPONSE = 4096 /* "lost_response": make the call, and then fail as after a timeout */
 };
 enum { LI_EXPLORE_DELAY_MS = 500 };
 
 /* The flags of li_explore_options. */
 enum {
     LI_EXPLORE_SYNCHRONOUS = 1,  /* also inject crashes and errors into invocations whose caller waits for the result */
-    LI_EXPLORE_ALL_FINDINGS = 2, /* go on after a failure, and report each distinct finding once. Since 0.5 */
-    LI_EXPLORE_STALE_ANSWERS = 4 /* also make reads stale in a synchronous invocation that changes nothing. Since 0.5 */
+    LI_EXPLORE_ALL_FINDINGS = 2, /* go on after a failure, and report each distinct finding once */
+    LI_EXPLORE_STALE_ANSWERS = 4 /* also make reads stale in a synchronous invocation that changes nothing */
 };
 
 typedef struct li_explore_options {
@@ -47,7 +47,7 @@ typedef struct li_explore_options {
     uint32_t max_scenarios; /* including the first, from 1 to 1,000,000 (default: 200) */
     uint32_t flags;         /* LI_EXPLORE_SYNCHRONOUS and the others above */
     uint32_t reserved;      /* 0 */
-    const char *accept;     /* findings that do not fail the test, one on each line; NULL: none. Since 0.5 */
+    const char *accept;     /* findings that do not fail the test, one on each line; NULL: none */
 } li_explore_options;
 #define LI_EXPLORE_OPTIONS_INIT { sizeof(li_explore_options), NULL, NULL, NULL, 1u, 200u, 0u, 0u, NULL }
 LI_API li_status li_explore_options_init(li_explore_options *options, size_t size);
@@ -55,9 +55,9 @@ LI_API li_status li_explore_options_init(li_explore_options *options, size_t siz
 /* Create the search for one test.
  *   options   borrowed for the call; may be NULL
  *   explorer  receives the result, for li_explorer_free
- * Errors: LI_E_INVALID an option, which err names; LI_E_NOMEM. Threads: any, as all of these. Since 0.4. */
+ * Errors: LI_E_INVALID an option, which err names; LI_E_NOMEM. Threads: any, as all of these. */
 LI_API li_status li_explorer_new(const li_explore_options *options, li_explorer **explorer, li_error *err);
-/* Engines that were attached may live on. NULL is fine. Since 0.4. */
+/* Engines that were attached may live on. NULL is fine. */
 LI_API void li_explorer_free(li_explorer *explorer);
 
 enum {
@@ -66,17 +66,17 @@ enum {
     LI_EXPLORE_SHOW = 2  /* run the test, and show its failure as usual. This is the last scenario */
 };
 
-/* Begin the next scenario. Returns: LI_EXPLORE_OVER, LI_EXPLORE_TRY or LI_EXPLORE_SHOW. Since 0.4. */
+/* Begin the next scenario. Returns: LI_EXPLORE_OVER, LI_EXPLORE_TRY or LI_EXPLORE_SHOW. */
 LI_API int32_t li_explorer_next(li_explorer *explorer);
 
 /* Inject the current scenario's faults into an engine, until that scenario ends. The engine's logger gets a warning for
  * each fault.
  * Errors: LI_E_NOTSUP the engine has a real clock; LI_E_STATE no scenario runs, or the engine has been attached before;
- *         LI_E_INVALID. Since 0.4. */
+ *         LI_E_INVALID. */
 LI_API li_status li_explorer_attach(li_explorer *explorer, li_engine *engine, li_error *err);
 
 /* End the current scenario with the test's result.
- * Errors: LI_E_STATE no scenario runs; LI_E_NOMEM the search ends early. Since 0.4. */
+ * Errors: LI_E_STATE no scenario runs; LI_E_NOMEM the search ends early. */
 LI_API li_status li_explorer_end(li_explorer *explorer, int32_t has_passed);
 
 /* Announce a call or another side effect that a handler is about to make.
@@ -89,13 +89,13 @@ LI_API li_status li_explorer_end(li_explorer *explorer, int32_t has_passed);
  * A durable function gets errors only with LI_EXPLORE_SYNCHRONOUS. At its "lambda CheckpointDurableExecution", a crash is the
  * only fault, and counts as "cold_start".
  * Returns: the fault to carry out, LI_EXPLORE_PAUSE if a delay is possible, or 0. It is always 0 in an engine that does
- *          not explore. Threads: those of the handler. Since 0.4. */
+ *          not explore. Threads: those of the handler. */
 LI_API uint32_t li_explore_call(li_invocation *invocation, const char *what, const char *where, uint32_t possible);
 
 /* Say that a step of the test has ended, and that the test is about to look at its results. An event or a batch of the
  * step before may then be delivered again, as a "late_duplicate". A step counts only if a function ran in it.
  * Returns: 1 if such an invocation has begun, so that the engine must run again; otherwise 0. It is always 0 in an
- *          engine that does not explore. Since 0.5. */
+ *          engine that does not explore. */
 LI_API int32_t li_explore_step(li_engine *engine);
 
 /* What AWS may do to a call of one of its SDKs, for a language binding.
@@ -104,7 +104,7 @@ LI_API int32_t li_explore_step(li_engine *engine);
  *   throttling_code  receives the code of the service's throttling error, a static string; may be NULL
  *   http_status      receives the status of that error; may be NULL
  * Returns: the possible faults for li_explore_call. Leave out a resend if the call has an idempotency token or the client
- *          does not retry, and an entry's error if the batch is too small for one. Since 0.4. */
+ *          does not retry, and an entry's error if the batch is too small for one. */
 LI_API uint32_t li_explore_sdk_faults(const char *service, const char *operation, const char **throttling_code,
                                       int32_t *http_status);
 
@@ -124,15 +124,14 @@ typedef struct li_explore_report {
                                 destination. These are no bugs, because each of its attempts had a fault */
     int32_t verdict;         /* LI_EXPLORE_PASSES, LI_EXPLORE_BUG, LI_EXPLORE_FAILS or LI_EXPLORE_UNSTABLE */
     int32_t is_complete;     /* 1: all possible scenarios ran, and none showed a bug */
-    const char *findings; /* the texts that accept the bugs, such as "crash: Notify: ses SendEmail", one on each line.
-                                Since 0.5 */
+    const char *findings; /* the texts that accept the bugs, such as "crash: Notify: ses SendEmail", one on each line. */
 } li_explore_report;
 #define LI_EXPLORE_REPORT_INIT { sizeof(li_explore_report), NULL, NULL, 0u, 0u, 0, 0, NULL }
 LI_API li_status li_explore_report_init(li_explore_report *report, size_t size);
 
 /* Describe the search. During the last scenario, the report already has the bug that it shows.
  *   report  its strings stay valid until the next call with this explorer
- * Errors: LI_E_INVALID; LI_E_NOMEM. Since 0.4. */
+ * Errors: LI_E_INVALID; LI_E_NOMEM. */
 LI_API li_status li_explorer_report(li_explorer *explorer, li_explore_report *report);
 
 #ifdef __cplusplus

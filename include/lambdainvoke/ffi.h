@@ -14,17 +14,17 @@ extern "C" {
 #endif
 
 /* Return the constant of the same name: LI_Z, LI_NEVER, LI_UNRESERVED, LI_LOCAL_QUEUE_DELAY and LI_AFTER_LATEST.
- * Threads: any; pure. Since 0.3. */
+ * Threads: any; pure. */
 LI_API size_t li_z_value(void);
 LI_API uint64_t li_never_value(void);
 LI_API int64_t li_unreserved_value(void);
 LI_API uint64_t li_local_queue_delay_value(void);
 LI_API uint64_t li_after_latest_value(void);
 
-/* Return LI_UNLIMITED. Threads: any; pure. Since 0.4. */
+/* Return LI_UNLIMITED. Threads: any; pure. */
 LI_API int64_t li_unlimited_value(void);
 
-/* Return a unit of time in nanoseconds. Threads: any; pure. Since 0.3. */
+/* Return a unit of time in nanoseconds. Threads: any; pure. */
 LI_API uint64_t li_us_ns_value(void);
 LI_API uint64_t li_ms_ns_value(void);
 LI_API uint64_t li_second_ns_value(void);
@@ -32,14 +32,14 @@ LI_API uint64_t li_minute_ns_value(void);
 LI_API uint64_t li_hour_ns_value(void);
 
 /* Return LI_HISTOGRAM_EDGES_MS, as a static array of LI_HISTOGRAM_BUCKETS - 1 numbers. Threads: any;
- * pure. Since 0.3. */
+ * pure. */
 LI_API const uint64_t *li_histogram_edges_ms_value(void);
 
-/* Store the result of li_z(text) in *slice. The text is not copied. Threads: any; pure. Since 0.3. */
+/* Store the result of li_z(text) in *slice. The text is not copied. Threads: any; pure. */
 LI_API void li_z_init(li_slice *slice, const char *text);
 
 /* Store the result of li_member_text, or of a related function, in *member. Nothing is copied. Threads: any;
- * pure. Since 0.3. */
+ * pure. */
 LI_API void li_member_text_init(li_member *member, const char *name, const char *text);
 LI_API void li_member_json_init(li_member *member, const char *name, const char *json);
 LI_API void li_member_bytes_init(li_member *member, const char *name, const void *data, size_t len);

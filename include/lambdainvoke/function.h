@@ -32,19 +32,19 @@ LI_API void li_init_simulate(li_init *init, uint64_t duration_ns);
 LI_API const char *li_init_get_function_name(const li_init *init);
 
 /* Fail an initialization with the runtime's own error document, which the caller receives unchanged. Or report that the runtime process has
- * exited with this status; a negative status is the signal that killed it. Errors: LI_E_JSON, LI_E_NOMEM. Spec: INV-147, INV-413. Since 0.2. */
+ * exited with this status; a negative status is the signal that killed it. Errors: LI_E_JSON, LI_E_NOMEM. Spec: INV-147, INV-413. */
 LI_API li_status li_init_fail_document(li_init *init, const char *document, size_t len);
 LI_API void li_init_exit(li_init *init, int32_t status);
 
 /* Write to the log of the invocation that waits for this initialization, in the same way as li_invocation_log. That log is often the only place
  * that shows why a cold start failed.
- * Errors: LI_E_NOMEM. Threads: any, until the initialization has ended. Since 0.2. */
+ * Errors: LI_E_NOMEM. Threads: any, until the initialization has ended. */
 LI_API li_status li_init_log(li_init *init, const char *text, size_t text_len);
 
 /* Complete an initialization for which an executor returned LI_PENDING. Call it once, with LI_DONE, or with LI_FAILED after one of the functions
  * above. A virtual clock waits for it. It calls no callback.
  * Returns: 1, or 0 if it is too late because cancel_init is being called. After LI_FAILED or 0, you must free the environment.
- * Threads: any. Since 0.2. */
+ * Threads: any. */
 LI_API int32_t li_init_complete(li_init *init, int32_t verdict);
 
 enum {
@@ -53,11 +53,11 @@ enum {
 };
 enum {
     LI_FUNCTION_RAW = 1,         /* flags: payloads are any bytes, not JSON */
-    LI_FUNCTION_DURABLE = 2,     /* a durable function (durable.h); since 0.2 */
+    LI_FUNCTION_DURABLE = 2,     /* a durable function (durable.h) */
     LI_FUNCTION_PER_TENANT = 4,  /* tenant isolation: every invocation names its tenant in li_invoke_options, and an execution environment
-                                  * serves only one tenant. It excludes LI_FUNCTION_MANAGED. Since 0.3 */
+                                  * serves only one tenant. It excludes LI_FUNCTION_MANAGED */
     LI_FUNCTION_MANAGED = 8      /* Lambda Managed Instances: memory_mb may be up to 32768, and the Runtime API runs several invocations at
-                                  * once in one process. Since 0.3 */
+                                  * once in one process */
 };
 
 /* What the log of an invocation looks like (LogFormat). With JSON the lines of the service are the telemetry objects
@@ -77,7 +77,7 @@ enum { LI_LEVEL_MAP(LI_LEVEL_ENUM) LI_LEVEL_END_ };
 #undef LI_LEVEL_ENUM
 
 /* The name of a level, "" for another number; and the level of a name in any case, 0 for another text.
- * Threads: any; pure. Since 0.1. */
+ * Threads: any; pure. */
 LI_API const char *li_level_name(int32_t level);
 LI_API int32_t li_level_parse(const char *text, size_t text_len);
 
@@ -123,7 +123,7 @@ LI_API li_status li_function_spec_init(li_function_spec *spec, size_t size);
  * Errors: LI_E_VALIDATION or LI_E_INVALID with detail (name, handler NULL and no such binding, time-out, memory, reserved,
  *         logging: a level that is none, or with text);
  *         LI_E_FULL limits.functions; LI_E_NOMEM. Nothing has changed then.
- * Threads: any, also inside a handler. Spec: INV-123, INV-301, INV-302, INV-338, INV-706. Since 0.1. */
+ * Threads: any, also inside a handler. Spec: INV-123, INV-301, INV-302, INV-338, INV-706. */
 LI_API li_status li_function_register(li_engine *engine, const li_function_spec *spec, li_function **function,
                                       li_error *err);
 
@@ -134,38 +134,37 @@ LI_API li_status li_function_create(li_engine *engine, const li_function_spec *s
 
 /* Register a handler alone, under a symbol ("orders"), for functions bound to "c:orders"; replaces one of that symbol.
  * user lives as long as the engine: li_function_register can tell when it is not needed any more.
- * Errors: LI_E_INVALID handler NULL or symbol empty; LI_E_NOMEM. Threads: any. Since 0.1. */
+ * Errors: LI_E_INVALID handler NULL or symbol empty; LI_E_NOMEM. Threads: any. */
 LI_API li_status li_handler_register(li_engine *engine, const char *symbol, size_t symbol_len, li_handler handler,
                                      li_init_handler init, li_fini_handler fini, void *user);
 
 /* Check whether a binding has something to run it: a registered handler for "c:orders", or an executor for "proc:". Returns 1 or 0.
- * Threads: any. Since 0.2. */
+ * Threads: any. */
 LI_API int32_t li_handler_is_there(li_engine *engine, const char *binding, size_t binding_len);
 
 /* Remove a function, with its versions, aliases, event configs and permissions. Waiting events still end (INV-226), by the
  * config that they had; until then the function counts for limits.functions. Running invocations finish. What handles need of it
  * stays in memory until the engine is freed, or the name is registered again.
  *   name  name or unqualified ARN
- * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION. Threads: any, also inside a handler. Spec: INV-226, REL-10. Since 0.1. */
+ * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION. Threads: any, also inside a handler. Spec: INV-226, REL-10. */
 LI_API li_status li_function_remove(li_engine *engine, const char *name, size_t name_len, li_error *err);
 
 /* Change single settings: members of spec whose bit is in mask; name says which function.
- * Errors: as li_function_register, and LI_E_NOT_FOUND; LI_E_NOTSUP unknown bits. Nothing has changed then. Threads: any.
- * Since 0.1. */
+ * Errors: as li_function_register, and LI_E_NOT_FOUND; LI_E_NOTSUP unknown bits. Nothing has changed then. Threads: any. */
 enum {
     LI_FUNCTION_SET_DESCRIPTION = 1,
     LI_FUNCTION_SET_TIMEOUT = 2,
     LI_FUNCTION_SET_MEMORY = 4,
     LI_FUNCTION_SET_DEAD_LETTER = 8,
     LI_FUNCTION_SET_LOGGING = 16,    /* format and both levels */
-    LI_FUNCTION_SET_ATTRIBUTES = 32, /* all of them; since 0.2 */
-    LI_FUNCTION_SET_ISOLATION = 64   /* the flags LI_FUNCTION_PER_TENANT and LI_FUNCTION_MANAGED; since 0.3 */
+    LI_FUNCTION_SET_ATTRIBUTES = 32, /* all of them */
+    LI_FUNCTION_SET_ISOLATION = 64   /* the flags LI_FUNCTION_PER_TENANT and LI_FUNCTION_MANAGED */
 };
 LI_API li_status li_function_update(li_engine *engine, const li_function_spec *spec, uint32_t mask, li_error *err);
 
 /* Get the attributes of a function, or those with which a version was published.
  *   told  called once before this returns, with a JSON object that is valid only during the callback; {} if there are no attributes
- * Errors: those of li_function_describe; LI_E_INVALID told is NULL. Threads: any. Since 0.2. */
+ * Errors: those of li_function_describe; LI_E_INVALID told is NULL. Threads: any. */
 LI_API li_status li_function_get_attributes(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                             size_t qualifier_len, void (*told)(void *user, const char *json, size_t len), void *user,
                                             li_error *err);
@@ -175,8 +174,7 @@ LI_API li_status li_function_get_attributes(li_engine *engine, const char *name,
  * value or {} removes them.
  *   name  a name or an unqualified ARN
  *   json  up to 65,536 bytes
- * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION json is not an object, or the name has a qualifier; LI_E_TOO_LARGE; errors of the store. Threads: any.
- *         Since 0.2. */
+ * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION json is not an object, or the name has a qualifier; LI_E_TOO_LARGE; errors of the store. Threads: any. */
 LI_API li_status li_function_annotate(li_engine *engine, const char *name, size_t name_len, li_slice json, li_error *err);
 LI_API li_status li_function_get_annotations(li_engine *engine, const char *name, size_t name_len,
                                              void (*told)(void *user, const char *json, size_t len), void *user, li_error *err);
@@ -185,7 +183,7 @@ LI_API li_status li_function_get_annotations(li_engine *engine, const char *name
  * limit with li_function_set_option.
  *   name  name or unqualified ARN
  * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION qualified name, or the unreserved pool would fall under its minimum.
- * Threads: any. Spec: INV-302..304. Since 0.1. */
+ * Threads: any. Spec: INV-302..304. */
 LI_API li_status li_function_set_concurrency(li_engine *engine, const char *name, size_t name_len, int64_t n,
                                              li_error *err);
 
@@ -193,7 +191,7 @@ LI_API li_status li_function_set_concurrency(li_engine *engine, const char *name
  * is refused with LI_E_RECURSION, an event goes to its failure path without an attempt, both are counted. ALLOW counts without
  * stopping. The chain is the Lineage of X-Amzn-Trace-Id; calls and events made inside a handler go on with it by themselves.
  *   name  name or unqualified ARN
- * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION loop, qualified name. Threads: any. Spec: INV-260..264, REL-91. Since 0.1. */
+ * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION loop, qualified name. Threads: any. Spec: INV-260..264, REL-91. */
 enum { LI_RECURSION_TERMINATE = 0, LI_RECURSION_ALLOW = 1 };
 LI_API li_status li_function_set_recursion(li_engine *engine, const char *name, size_t name_len, int32_t loop,
                                            li_error *err);
@@ -224,30 +222,30 @@ typedef struct li_function_info {
     int32_t application_log_level; /* LI_LEVEL_*; 0 with text */
     int32_t system_log_level;
     uint32_t reserved;           /* 0 */
-    char full_version[24];       /* "$LATEST", "$LATEST.PUBLISHED" or digits; since 0.3 */
+    char full_version[24];       /* "$LATEST", "$LATEST.PUBLISHED" or digits */
 } li_function_info;
 
 /* Describe what is being initialized: the configuration of the version (set info->size first), its attributes as a JSON object that lives as
- * long as init, and the initialization type, as li_invocation_get_initialization_type returns it. Threads: those of init. Since 0.2. */
+ * long as init, and the initialization type, as li_invocation_get_initialization_type returns it. Threads: those of init. */
 LI_API li_status li_init_describe(const li_init *init, li_function_info *info);
 LI_API const char *li_init_get_attributes(const li_init *init, size_t *len);
 LI_API const char *li_init_get_initialization_type(const li_init *init);
 
 /* Look one up. name may be any form of INV-120, qualifier may be {NULL, 0}.
- * Errors: LI_E_NOT_FOUND, LI_E_VALIDATION, LI_E_INVALID qualifiers differ: with detail. Threads: any. Since 0.1. */
+ * Errors: LI_E_NOT_FOUND, LI_E_VALIDATION, LI_E_INVALID qualifiers differ: with detail. Threads: any. */
 LI_API li_status li_function_describe(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                       size_t qualifier_len, li_function_info *info, li_error *err);
 
 /* Get only the flags of a function, LI_FUNCTION_*, which is much faster than describing it. Returns 0 if the function does not exist. name is as
- * for li_function_describe. Threads: any. Since 0.2. */
+ * for li_function_describe. Threads: any. */
 LI_API uint32_t li_function_get_flags(li_engine *engine, const char *name, size_t name_len);
 
 /* All functions in order of name, starting after the name `after` ({NULL, 0}: from the first), at most max of them.
- * Returns: how many were given. each() may call the engine. Threads: any. Since 0.1. */
+ * Returns: how many were given. each() may call the engine. Threads: any. */
 LI_API size_t li_function_each(li_engine *engine, const char *after, size_t after_len, size_t max,
                                void (*each)(void *user, const li_function_info *info), void *user);
 
-/* The handle of a function by its plain name. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.1. */
+/* The handle of a function by its plain name. Errors: LI_E_NOT_FOUND. Threads: any. */
 LI_API li_status li_function_get(li_engine *engine, const char *name, size_t name_len, li_function **function);
 
 /* A module of handlers for `lambdainvoked --handlers FILE.so` exports one function of this type, by this name. */

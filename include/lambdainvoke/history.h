@@ -24,7 +24,7 @@ enum {
     LI_HISTORY_CAUSE = 4,  /* what is the kind of trigger or mapping, or "destination", and resource is its source */
     LI_HISTORY_STEP = 5, /* what is a step of an asynchronous event as li_step_name spells it, and text is the reason */
     LI_HISTORY_SEND = 6, /* the invocation with parent_trace sent the message text to resource. what is the operation */
-    /* text says what would fail on AWS, in the invocation with parent_trace or with id. Since 0.5 */
+    /* text says what would fail on AWS, in the invocation with parent_trace or with id */
     LI_HISTORY_FINDING = 7,
 };
 
@@ -60,29 +60,29 @@ typedef struct li_history_entry {
  *   each  borrows the entry for the call. No lock is held, so it may take its time, and it may call the engine
  * Returns: the sequence of the newest entry at the time of the call; 0 if there is none, or if memory runs out before
  *          the first entry is read.
- * Threads: any. Since 0.3. */
+ * Threads: any. */
 LI_API uint64_t li_history_each(li_engine *engine, uint64_t after,
                                 int32_t (*each)(void *user, const li_history_entry *entry), void *user);
 
 /* Add an entry of the kind LI_HISTORY_CAUSE, LI_HISTORY_SEND or LI_HISTORY_FINDING, for what your own code causes or finds.
  * Nothing happens while the history is off.
  *   entry  copied. Set size and kind; strings may be NULL. The engine sets sequence, time_ms and full_len
- * Errors: LI_E_INVALID another kind, or a wrong size; LI_E_FORKED. Threads: any. Since 0.3. */
+ * Errors: LI_E_INVALID another kind, or a wrong size; LI_E_FORKED. Threads: any. */
 LI_API li_status li_history_add(li_engine *engine, const li_history_entry *entry);
 
 /* The name of the log stream of the execution environment that is being initialized, for AWS_LAMBDA_LOG_STREAM_NAME. It
  * lives as long as init.
- * Threads: those of init. Since 0.3. */
+ * Threads: those of init. */
 LI_API const char *li_init_get_log_stream(li_init *init);
 
 /* Check a filter pattern in the syntax of CloudWatch Logs: terms, a regular expression, a JSON pattern or a
  * space-delimited pattern.
- * Errors: LI_E_INVALID, with the position of the mistake. Threads: any; pure. Spec: TRG-70. Since 0.3. */
+ * Errors: LI_E_INVALID, with the position of the mistake. Threads: any; pure. Spec: TRG-70. */
 LI_API li_status li_log_filter_check(const char *pattern, size_t pattern_len, li_error *err);
 
 /* Returns 1 if a log message matches a filter pattern, and 0 if it does not or the pattern is invalid. An empty pattern
  * matches all messages.
- * Threads: any; pure. Spec: TRG-70. Since 0.3. */
+ * Threads: any; pure. Spec: TRG-70. */
 LI_API int32_t li_log_filter_matches(const char *pattern, size_t pattern_len, const char *message, size_t message_len);
 
 #ifdef __cplusplus

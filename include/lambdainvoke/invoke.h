@@ -11,8 +11,8 @@ extern "C" {
 enum { LI_REQUEST_RESPONSE = 0, LI_EVENT = 1, LI_DRY_RUN = 2 };             /* type */
 enum { LI_LOG_TYPE_NONE = 0, LI_LOG_TYPE_TAIL = 1 };                        /* log_type */
 enum { LI_INVOKE_TRUSTED = 1,                                               /* flags: the payload is known to be JSON */
-       LI_INVOKE_WITH_ID = 2,                                               /* a synchronous call uses request_id as its request ID; since 0.2 */
-       LI_INVOKE_REPLACE = 4 };                                             /* an event replaces the one with its unique_key; since 0.6 */
+       LI_INVOKE_WITH_ID = 2,                                               /* a synchronous call uses request_id as its request ID */
+       LI_INVOKE_REPLACE = 4 };                                             /* an event replaces the one with its unique_key */
 enum { LI_IDEMPOTENCY_KEY_MAX = 256, LI_TENANT_MAX = 256 };
 enum { LI_FUNCTION_ERROR_NONE = 0, LI_FUNCTION_ERROR_UNHANDLED = 1, LI_FUNCTION_ERROR_HANDLED = 2 };
 
@@ -29,9 +29,9 @@ typedef struct li_invoke_options {
     uint32_t reserved;         /* 0 */
     li_id request_id;          /* with LI_INVOKE_WITH_ID */
     li_slice tenant;           /* X-Amz-Tenant-Id: 1 to LI_TENANT_MAX letters, digits, spaces and ._:/=+-@. It is required for a function with
-                                * LI_FUNCTION_PER_TENANT and refused for any other (LI_E_INVALID). {NULL, 0}: none. Since 0.3 */
-    uint64_t delay_ms;         /* events: it is due after this long, at most 100 years. It excludes not_before_ms. Since 0.4 */
-    li_slice unique_key;       /* events: 1 to LI_IDEMPOTENCY_KEY_MAX bytes; see li_event_submit. It excludes idempotency_key. Since 0.4 */
+                                * LI_FUNCTION_PER_TENANT and refused for any other (LI_E_INVALID). {NULL, 0}: none */
+    uint64_t delay_ms;         /* events: it is due after this long, at most 100 years. It excludes not_before_ms */
+    li_slice unique_key;       /* events: 1 to LI_IDEMPOTENCY_KEY_MAX bytes; see li_event_submit. It excludes idempotency_key */
 } li_invoke_options;
 #define LI_INVOKE_OPTIONS_INIT                                                                    \
     { sizeof(li_invoke_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u, { NULL, 0 }, 0, 0, 0u, 0u, { { 0 } }, { NULL, 0 }, \
@@ -71,7 +71,7 @@ LI_API void li_invoke_result_fini(li_invoke_result *result);
  *         LI_E_DENIED, LI_E_TOO_LARGE, LI_E_JSON, LI_E_STATE, LI_E_RECURSION, LI_E_DEPTH, LI_E_THROTTLED (detail says which),
  *         LI_E_WOULD_BLOCK inside a handler of a driven engine when the callee goes pending; LI_E_NOMEM; LI_E_CLOSED.
  *         result is untouched. For LI_EVENT also what li_event_submit gives.
- * Threads: any, also inside a handler. Spec: INV-101..175. Since 0.1. */
+ * Threads: any, also inside a handler. Spec: INV-101..175. */
 LI_API li_status li_invoke(li_engine *engine, const char *name, size_t name_len, const char *payload, size_t payload_len,
                            const li_invoke_options *options, li_invoke_result *result, li_error *err);
 
@@ -86,7 +86,7 @@ typedef void (*li_invoke_done)(void *user, li_status status, const li_invoke_res
 
 /* Invoke without waiting, for event loops and hosts. The payload and options are borrowed for the call only.
  * Errors: LI_E_NOMEM, LI_E_INVALID done NULL or options: done is not called. Everything else comes through done.
- * Threads: any, also inside a handler. Since 0.1. */
+ * Threads: any, also inside a handler. */
 LI_API li_status li_invoke_begin(li_engine *engine, const char *name, size_t name_len, const char *payload,
                                  size_t payload_len, const li_invoke_options *options, li_invoke_done done, void *user);
 

@@ -44,7 +44,7 @@ typedef struct li_io {
 
 /* The system's own calls. lock uses F_OFD_SETLK on Linux, flock on other POSIX systems and LockFileEx on Windows, so it ends with the process
  * however that ends. fdatasync uses F_FULLFSYNC on macOS. Paths are UTF-8, also on Windows.
- * Returns: static. Threads: any. Spec: REL-102. Since 0.1. */
+ * Returns: static. Threads: any. Spec: REL-102. */
 LI_API const li_io *li_io_system(void);
 
 #ifdef __cplusplus

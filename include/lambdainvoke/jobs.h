@@ -42,7 +42,7 @@ extern "C" {
  *   options  as for li_engine_new, for example with a virtual clock; may be NULL
  * Errors: LI_E_INVALID where does not suit the part, or both part and options give a storage; those of li_part_open and
  *         li_engine_new. Nothing is open then, and the backends of options have been freed as by li_engine_new.
- * Threads: any. Since 0.5. */
+ * Threads: any. */
 LI_API li_status li_jobs_open(li_engine **engine, const li_part *part, const char *where, const li_logger *logger,
                               const li_engine_options *options, li_error *err);
 
@@ -50,14 +50,14 @@ LI_API li_status li_jobs_open(li_engine **engine, const li_part *part, const cha
  * li_function_add does the same. li_function_register takes more settings, but its default timeout is 3 seconds.
  *   name  1 to 64 characters of a-z, A-Z, 0-9, - and _
  *   user  passed to the handler
- * Errors: those of li_function_register. Threads: any. Since 0.5. */
+ * Errors: those of li_function_register. Threads: any. */
 LI_API li_status li_jobs_register(li_engine *engine, const char *name, li_handler handler, void *user, li_error *err);
 
 /* Register a kind of job for poll mode, in which you take its jobs with li_next instead of giving a handler. Call it at
  * each start, before li_next. The guide jobs-in-other-languages.md has workers in Python, Node.js and Go.
  *   name        as for li_jobs_register
  *   timeout_ms  0: LI_JOBS_TIMEOUT_MS
- * Errors: those of li_function_register. Threads: any. Since 0.7. */
+ * Errors: those of li_function_register. Threads: any. */
 LI_API li_status li_jobs_register_poll(li_engine *engine, const char *name, uint32_t timeout_ms, li_error *err);
 
 /* Set the priority of a function's jobs (default: 0). When a worker, a step or a caller in poll mode becomes free, it
@@ -65,7 +65,7 @@ LI_API li_status li_jobs_register_poll(li_engine *engine, const char *name, uint
  * interrupted. In poll mode, a worker must first offer a new job, so a caller may still get one of lower priority for a
  * moment after a send. The priority belongs to this process, and is not stored.
  *   name  name or unqualified ARN
- * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION a qualified name; LI_E_NOMEM. Threads: any. Since 0.6. */
+ * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION a qualified name; LI_E_NOMEM. Threads: any. */
 LI_API li_status li_jobs_set_priority(li_engine *engine, const char *name, int32_t priority, li_error *err);
 
 /* Start at most n of a function's jobs in any period_ms. Retries and a consumer's records count too, but synchronous
@@ -73,7 +73,7 @@ LI_API li_status li_jobs_set_priority(li_engine *engine, const char *name, int32
  * The other jobs wait without using an attempt. The limit belongs to this process, and is not stored.
  *   n          1 to 1,000,000, or LI_UNLIMITED to remove the limit. The engine keeps 8 bytes for each
  *   period_ms  from 1 millisecond to 366 days
- * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION a range, or a qualified name; LI_E_NOMEM. Threads: any. Since 0.6. */
+ * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION a range, or a qualified name; LI_E_NOMEM. Threads: any. */
 LI_API li_status li_jobs_set_rate_limit(li_engine *engine, const char *name, int64_t n, uint64_t period_ms,
                                         li_error *err);
 
@@ -88,7 +88,7 @@ LI_API li_status li_jobs_set_rate_limit(li_engine *engine, const char *name, int
  * scheduled or due while it waits for its predecessor. A cancelled job that a crash has interrupted is due until a
  * worker drops it. */
 
-/* Returns "due", "scheduled", "retrying", "running" or "failed", and NULL for any other number. Since 0.6. */
+/* Returns "due", "scheduled", "retrying", "running" or "failed", and NULL for any other number. */
 LI_API const char *li_job_state_name(int32_t state);
 
 /* The jobs of one function by state. */
@@ -111,7 +111,7 @@ typedef void (*li_job_counts_visitor)(void *user, const li_job_counts *counts);
  * exist. PostgreSQL reads all jobs for this, and SQLite the failed ones, while the workers go on.
  *   name  a function's name without a qualifier; NULL: all functions
  * Errors: LI_E_NOT_FOUND there is no such function, and no job of it; LI_E_VALIDATION name; LI_E_NOTSUP the queue lacks
- *         the method count; LI_E_NOMEM; those of the queue and the store. Threads: any. Since 0.6. */
+ *         the method count; LI_E_NOMEM; those of the queue and the store. Threads: any. */
 LI_API li_status li_jobs_count(li_engine *engine, const char *name, li_job_counts_visitor each, void *user,
                                li_error *err);
 
@@ -131,8 +131,8 @@ typedef struct li_job {
     uint64_t failed_ms;     /* when the last failed attempt ended; 0 before the first */
     uint32_t attempts;      /* those that have ended */
     int32_t state;          /* LI_JOB_* */
-    uint64_t first_sent_ms; /* of a failed job: when it was sent, before any redrive; otherwise 0. Since 0.7 */
-    uint64_t sequence;      /* orders the failed jobs that have the same first_sent_ms. Since 0.7 */
+    uint64_t first_sent_ms; /* of a failed job: when it was sent, before any redrive; otherwise 0 */
+    uint64_t sequence;      /* orders the failed jobs that have the same first_sent_ms */
 } li_job;
 
 typedef void (*li_job_visitor)(void *user, const li_job *job);
@@ -146,13 +146,13 @@ enum { LI_JOBS_CURSOR_SIZE = 256 };
  *   cursor  in: "" for the first page. Out: printable ASCII for the next page, or "" after the last, which may be empty
  *   max     1 to LI_EVENT_PAGE
  * Errors: LI_E_VALIDATION name, state, cursor or max; LI_E_NOTSUP the queue lacks the method list; LI_E_NOMEM; those of
- *         the queue and the store. No job was visited then. Threads: any. Since 0.6. */
+ *         the queue and the store. No job was visited then. Threads: any. */
 LI_API li_status li_jobs_list(li_engine *engine, const char *name, int32_t state, char cursor[LI_JOBS_CURSOR_SIZE],
                               size_t max, li_job_visitor each, void *user, li_error *err);
 
 /* Visit one job that waits, runs or has failed for good, with its whole payload.
  * Errors: LI_E_NOT_FOUND it is unknown, has succeeded or was removed; LI_E_NOTSUP the queue lacks the method get;
- *         LI_E_NOMEM; those of the queue and the store. Threads: any. Since 0.6. */
+ *         LI_E_NOMEM; those of the queue and the store. Threads: any. */
 LI_API li_status li_job_get(li_engine *engine, const li_id *id, li_job_visitor each, void *user, li_error *err);
 
 /* Find the job that has a unique key, for li_job_get, li_job_run_now or li_job_cancel. Neither this call nor those then
@@ -161,7 +161,7 @@ LI_API li_status li_job_get(li_engine *engine, const li_id *id, li_job_visitor e
  *   key   1 to LI_IDEMPOTENCY_KEY_MAX bytes; key_len may be LI_Z
  *   id    out
  * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION name or key; LI_E_NOTSUP a shared queue other than PostgreSQL's on the real
- *         clock; those of the queue. Threads: any. Since 0.7. */
+ *         clock; those of the queue. Threads: any. */
 LI_API li_status li_job_find(li_engine *engine, const char *name, const char *key, size_t key_len, li_id *id,
                              li_error *err);
 
@@ -171,12 +171,12 @@ LI_API li_status li_job_find(li_engine *engine, const char *name, const char *ke
  *   state  LI_JOB_RETRYING or LI_JOB_SCHEDULED
  *   n      out, may be NULL: the number of jobs whose time has changed
  * Errors: LI_E_VALIDATION name or state; LI_E_NOTSUP the queue lacks the method list or take_id; LI_E_NOMEM; those of
- *         the queue. Some jobs may be due then. Threads: any. Since 0.7. */
+ *         the queue. Some jobs may be due then. Threads: any. */
 LI_API li_status li_jobs_run_all_now(li_engine *engine, const char *name, int32_t state, uint64_t *n, li_error *err);
 
 /* Make a waiting job due now, ahead of the other jobs of its function. It keeps its attempts. A pause and the
  * function's limits still apply, and a successor still waits for its predecessor.
- * Errors: as for li_event_cancel, so LI_E_STATE if the job runs or has ended. Threads: any. Since 0.6. */
+ * Errors: as for li_event_cancel, so LI_E_STATE if the job runs or has ended. Threads: any. */
 LI_API li_status li_job_run_now(li_engine *engine, const li_id *id, li_error *err);
 
 /* Cancel a job that waits or runs. A waiting job is removed as by li_event_cancel. For a running job, the request is
@@ -184,7 +184,7 @@ LI_API li_status li_job_run_now(li_engine *engine, const li_id *id, li_error *er
  * succeeds, so does the job. Otherwise the job is dropped with LI_DROP_CANCELLED, also after a crash, and is neither
  * retried nor kept as failed. With PostgreSQL, other processes learn of the request within about 100 ms.
  *   was_running  out, may be NULL: 1 if the job was running
- * Errors: LI_E_STATE the job has ended; the others of li_event_cancel; those of the store. Threads: any. Since 0.6. */
+ * Errors: LI_E_STATE the job has ended; the others of li_event_cancel; those of the store. Threads: any. */
 LI_API li_status li_job_cancel(li_engine *engine, const li_id *id, int32_t *was_running, li_error *err);
 
 /* The result of li_jobs_retry_all for one job. */
@@ -205,7 +205,7 @@ typedef void (*li_retried_job_visitor)(void *user, const li_retried_job *job);
  *   name  a function's name without a qualifier; NULL: all functions
  *   each  gets the result of each job
  * Errors: those of li_jobs_count, li_jobs_list and the store. The jobs of the last batch may then be both queued and
- *         listed; repeat the call. Threads: any. Since 0.7. */
+ *         listed; repeat the call. Threads: any. */
 LI_API li_status li_jobs_retry_all(li_engine *engine, const char *name, li_retried_job_visitor each, void *user,
                                    li_error *err);
 

@@ -160,7 +160,7 @@ class schedule_options
         return *this;
     }
     /* Gives the jobs a unique key. A run is then skipped, with a warning, while a job of the function with this key
-     * waits, runs or retries. Since 0.9. */
+     * waits, runs or retries. */
     schedule_options &unique_key(std::string key)
     {
         unique_key_ = std::move(key);

@@ -59,19 +59,19 @@ typedef void (*li_journal_callback)(void *user, const li_journal_line *line);
  * a time in order of sequence, and may look at the engine, not act: what would make a line (an answer for a handler too), and this,
  * is LI_E_MISUSE there (detail LI_DETAIL_LISTENER), and li_journal_each gives none. Errors: LI_E_MISUSE inside a listener.
  * The user of before is not needed any more when it returns.
- * Threads: any. Since 0.1. */
+ * Threads: any. */
 LI_API li_status li_journal_listen(li_engine *engine, li_journal_callback callback, void *user);
 
 /* The lines of the ring with sequence > since, oldest first. The ring keeps the newest journal.lines of them (setting;
- * step lines enter it only while journal.steps is 1). Returns the number of calls made. Threads: any. Since 0.1. */
+ * step lines enter it only while journal.steps is 1). Returns the number of calls made. Threads: any. */
 LI_API uint64_t li_journal_each(li_engine *engine, uint64_t since, li_journal_callback callback, void *user);
 
 /* One line as JSON without a line end: {"seq":…,"t":…,"n":attempt,"id":"…","fn":"…","at":"2026-…Z","step":"…","why":"…"}.
  *   out, out_size  the caller's; always ends in NUL when out_size > 0
- * Returns: the length that the whole text has; it is cut when that is >= out_size. Threads: any; pure. Since 0.1. */
+ * Returns: the length that the whole text has; it is cut when that is >= out_size. Threads: any; pure. */
 LI_API size_t li_journal_format(const li_journal_line *line, char *out, size_t out_size);
 
-/* The word of a step, as in the line's text; "unknown" for another number. Static. Threads: any; pure. Since 0.1. */
+/* The word of a step, as in the line's text; "unknown" for another number. Static. Threads: any; pure. */
 LI_API const char *li_step_name(int32_t step);
 
 #ifdef __cplusplus

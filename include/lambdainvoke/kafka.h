@@ -73,7 +73,7 @@ LI_API li_status li_kafka_options_init(li_kafka_options *options, size_t size);
  *   source   receives the source
  * Errors: LI_E_VALIDATION the servers or the topic are invalid; LI_E_INVALID a setting or secret is invalid, with
  *         librdkafka's message; LI_E_NOTSUP the type of access is not supported; LI_E_NOMEM. Threads: any. Spec:
- *         ESM-140..151, 290..295. Since 0.2. */
+ *         ESM-140..151, 290..295. */
 LI_API li_status li_kafka_source_new(const li_kafka_options *options, li_source *source, li_error *err);
 
 /* Get this library's description, for li_engine_connect. It provides the service "kafka". An endpoint is
@@ -93,7 +93,7 @@ LI_API li_status li_kafka_source_new(const li_kafka_options *options, li_source 
  * cluster, with the mapping's login.
  *
  * li_consume takes such an endpoint as its address, and needs a group. Its assignors are range and roundrobin, as in
- * librdkafka itself. Since 0.8, its name can be a list of up to 1000 topics, such as "orders,refunds", which it reads
+ * librdkafka itself. Its name can be a list of up to 1000 topics, such as "orders,refunds", which it reads
  * as one member of the group. */
 LI_API const li_part *li_part_kafka(void);
 

@@ -30,16 +30,16 @@ typedef struct li_local_queue_options {
     uint64_t max_message_bytes;      /* default 1048576 */
     uint64_t max_receive_count;      /* 0: no redrive. Beyond it, a FIFO queue without a dead-letter queue deletes a message */
     li_slice dead_letter_queue;      /* name of another local queue of the same kind; {NULL, 0}: none */
-    uint64_t delay_ms;               /* DelaySeconds in milliseconds, up to 900000. Since 0.2 */
-    uint64_t is_change;              /* 1: update an existing queue; 0: fail with LI_E_CONFLICT. Since 0.2 */
-    uint32_t is_fifo;                /* 1: a FIFO queue. Since 0.3 */
-    uint32_t is_content_based;       /* 1: in a FIFO queue, the default deduplication ID is the SHA-256 of the body. Since 0.3 */
-    uint32_t is_group_scoped;        /* 1: in a FIFO queue, deduplication IDs are separate for each message group. Since 0.3 */
+    uint64_t delay_ms;               /* DelaySeconds in milliseconds, up to 900000 */
+    uint64_t is_change;              /* 1: update an existing queue; 0: fail with LI_E_CONFLICT */
+    uint32_t is_fifo;                /* 1: a FIFO queue */
+    uint32_t is_content_based;       /* 1: in a FIFO queue, the default deduplication ID is the SHA-256 of the body */
+    uint32_t is_group_scoped;        /* 1: in a FIFO queue, deduplication IDs are separate for each message group */
     uint32_t is_strict;              /* 1: as in SQS, a FIFO queue refuses a message from the SQS API, a topic or a rule that has no
-                                        deduplication ID, unless it is content-based. Since 0.3 */
-    uint64_t retention_ms;           /* MessageRetentionPeriod; older messages are deleted (default: 0, for no limit). Since 0.3 */
-    uint64_t wait_ms;                /* ReceiveMessageWaitTimeSeconds in milliseconds, up to 20000. Since 0.3 */
-    li_slice annotations;            /* up to 64 KiB that are only stored; the SQS API keeps tags and policies here. Since 0.3 */
+                                        deduplication ID, unless it is content-based */
+    uint64_t retention_ms;           /* MessageRetentionPeriod; older messages are deleted (default: 0, for no limit) */
+    uint64_t wait_ms;                /* ReceiveMessageWaitTimeSeconds in milliseconds, up to 20000 */
+    li_slice annotations;            /* up to 64 KiB that are only stored; the SQS API keeps tags and policies here */
 } li_local_queue_options;
 #define LI_LOCAL_QUEUE_OPTIONS_INIT \
     { sizeof(li_local_queue_options), { NULL, 0 }, 30000u, 1000000u, 1048576u, 0u, { NULL, 0 }, 0u, 0u, 0u, 0u, 0u, 0u, 0u, 0u, { NULL, 0 } }
@@ -49,31 +49,31 @@ LI_API li_status li_local_queue_options_init(li_local_queue_options *options, si
  *   queue  out, may be NULL: valid until the engine is freed
  * Errors: LI_E_CONFLICT the name is taken (*queue is set to the one that has it); LI_E_VALIDATION name or range;
  *         LI_E_NOT_FOUND dead-letter queue; LI_E_INVALID its dead letters would come back to it; LI_E_NOMEM; what the store says.
- * Threads: any. Since 0.1. */
+ * Threads: any. */
 LI_API li_status li_local_queue_new(li_engine *engine, const li_local_queue_options *options, li_local_queue **queue,
                                     li_error *err);
 
 /* Delete a queue with its messages (DeleteQueue). Its handle stays valid, but sends fail with LI_E_NOT_FOUND. If a queue of the same name is
  * created, it has the same handle, and event source mappings resume.
- * Errors: those of the store's write. Threads: any. Since 0.3. */
+ * Errors: those of the store's write. Threads: any. */
 LI_API li_status li_local_queue_remove(li_engine *engine, li_local_queue *queue);
 
 /* Call each() with the current options of a queue. The queue is locked meanwhile, so each() must not call the queue or its engine.
- * Errors: LI_E_FORKED. Threads: any. Since 0.3. */
+ * Errors: LI_E_FORKED. Threads: any. */
 LI_API li_status li_local_queue_describe(li_local_queue *queue, void (*each)(void *user, const li_local_queue_options *options), void *user);
 
-/* Look up a standard queue. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.1. */
+/* Look up a standard queue. Errors: LI_E_NOT_FOUND. Threads: any. */
 LI_API li_status li_local_queue_get(li_engine *engine, const char *name, size_t name_len, li_local_queue **queue);
 
-/* Look up a standard or FIFO queue. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.3. */
+/* Look up a standard or FIFO queue. Errors: LI_E_NOT_FOUND. Threads: any. */
 LI_API li_status li_local_queue_find(li_engine *engine, const char *name, size_t name_len, li_local_queue **queue);
 
 /* Call each() with every standard queue of the engine, in order of name. Threads: any; each() must not call the engine's
- * local-queue functions. Since 0.1. */
+ * local-queue functions. */
 LI_API void li_local_queue_each(li_engine *engine, void (*each)(void *user, li_local_queue *queue, const char *name),
                                 void *user);
 
-/* Call each() with every standard and FIFO queue, in order of name. each() may call the engine. Threads: any. Since 0.3. */
+/* Call each() with every standard and FIFO queue, in order of name. each() may call the engine. Threads: any. */
 LI_API void li_local_queue_list(li_engine *engine, void (*each)(void *user, li_local_queue *queue, const char *name),
                                 void *user);
 
@@ -82,17 +82,17 @@ LI_API void li_local_queue_list(li_engine *engine, void (*each)(void *user, li_l
  *   attributes  copied; may be NULL
  *   id          out, may be NULL: the message id
  * Errors: LI_E_FULL the queue has reached max_messages or limits.local_queue_bytes;
- *         LI_E_TOO_LARGE, LI_E_NOMEM, and what the store's write says: not sent. Threads: any. Since 0.1. */
+ *         LI_E_TOO_LARGE, LI_E_NOMEM, and what the store's write says: not sent. Threads: any. */
 LI_API li_status li_local_queue_send(li_local_queue *queue, const char *body, size_t body_len,
                                      const li_record_attribute *attributes, size_t n_attributes, li_id *id);
 
-/* Send a message that becomes visible after delay_ms. This takes precedence over the delay of the queue. Since 0.2. */
+/* Send a message that becomes visible after delay_ms. This takes precedence over the delay of the queue. */
 LI_API li_status li_local_queue_send_later(li_local_queue *queue, uint64_t delay_ms, const char *body, size_t body_len,
                                            const li_record_attribute *attributes, size_t n_attributes, li_id *id);
 
 #define LI_LOCAL_QUEUE_DELAY UINT64_MAX /* as a message's delay: the delay of its queue */
 
-/* The parameters and results of SendMessage. A standard queue does not use deduplication_id and is_content_based. Since 0.3. */
+/* The parameters and results of SendMessage. A standard queue does not use deduplication_id and is_content_based. */
 typedef struct li_local_send {
     size_t size;
     li_slice body;                           /* copied; any bytes */
@@ -114,7 +114,7 @@ LI_API li_status li_local_send_init(li_local_send *send, size_t size);
 /* Send a message to a standard or FIFO queue.
  * Errors: those of li_local_queue_send, and LI_E_FULL also when the deduplication IDs reach limits.local_queue_bytes;
  *         LI_E_VALIDATION a FIFO queue refuses the group, the deduplication ID, the delay or the number of attributes.
- * Threads: any. Since 0.3. */
+ * Threads: any. */
 LI_API li_status li_local_queue_send_message(li_local_queue *queue, li_local_send *send);
 
 /* One message as the queue has it. Pointers belong to the queue and live until the message is deleted. */
@@ -138,7 +138,7 @@ typedef struct li_local_message {
  * A FIFO queue skips blocked groups, and returns as many messages of one group as it can before it turns to the next group.
  * A message received more than max_receive_count times moves to the dead-letter queue instead. It keeps its ID and its receive count.
  *   messages  out: an array; one of shorter structs than this header has says so in the size of its first
- * Returns: the number of messages. Threads: any. Since 0.1. */
+ * Returns: the number of messages. Threads: any. */
 LI_API size_t li_local_queue_receive(li_local_queue *queue, uint64_t visibility_timeout_ms, size_t max,
                                      li_local_message *messages);
 
@@ -152,62 +152,62 @@ typedef void (*li_local_queue_received)(void *user, const li_local_message *mess
  *   is_abandoned           called like done, before a waiting poll takes messages. If it returns 1, the poll ends without any. May be NULL
  * Errors: LI_E_INVALID max; LI_E_FULL 10000 polls are already waiting on this queue; LI_E_NOMEM; LI_E_IO a shared queue cannot be read.
  *         done is not called then.
- * Threads: any. Since 0.3. */
+ * Threads: any. */
 LI_API li_status li_local_queue_poll(li_engine *engine, li_local_queue *queue, uint64_t visibility_timeout_ms, size_t max, uint64_t wait_ms,
                                      li_local_queue_received done, int32_t (*is_abandoned)(void *user), void *user);
 
-/* End all waiting polls of an engine now, without messages. li_api_free and li_engine_free do this too. Threads: any. Since 0.3. */
+/* End all waiting polls of an engine now, without messages. li_api_free and li_engine_free do this too. Threads: any. */
 LI_API void li_local_queue_end_polls(li_engine *engine);
 
 /* Move the visible messages of a dead-letter queue to another queue of the same type (StartMessageMoveTask). They arrive as new messages.
  *   is_selective  1: move only those that came from the queue `to`
  *   n_moved       receives their number, also after an error
- * Errors: LI_E_INVALID the queues are the same, or of different types; those of li_local_queue_send. Threads: any. Since 0.3. */
+ * Errors: LI_E_INVALID the queues are the same, or of different types; those of li_local_queue_send. Threads: any. */
 LI_API li_status li_local_queue_move(li_local_queue *from, li_local_queue *to, int32_t is_selective, uint64_t *n_moved);
 
 /* Delete a received message, or change how long from now it stays hidden (0: visible at once).
  * Errors: LI_E_NOT_FOUND the receipt is not the newest one of a message that is there, or of an earlier process; what the store's
- *         write says: not deleted. Threads: any. Since 0.1. */
+ *         write says: not deleted. Threads: any. */
 LI_API li_status li_local_queue_delete(li_local_queue *queue, const li_id *receipt);
 LI_API li_status li_local_queue_change_visibility(li_local_queue *queue, const li_id *receipt, uint64_t timeout_ms);
 
 /* Look at message number index (0 is the oldest; hidden ones included) without receiving it.
- * Errors: LI_E_NOT_FOUND no so many. Threads: any, but the pointers live only until somebody deletes it. Since 0.1. */
+ * Errors: LI_E_NOT_FOUND no so many. Threads: any, but the pointers live only until somebody deletes it. */
 LI_API li_status li_local_queue_peek(li_local_queue *queue, size_t index, li_local_message *message);
 
 /* Call each() with up to max messages, oldest first and hidden ones included, without receiving them. Unlike li_local_queue_peek, this
  * is safe while other threads delete messages. The queue is locked meanwhile, so each() must not call the queue or its engine.
- * A message is valid only during its call. Errors: LI_E_FORKED. Threads: any. Since 0.3. */
+ * A message is valid only during its call. Errors: LI_E_FORKED. Threads: any. */
 LI_API li_status li_local_queue_peek_each(li_local_queue *queue, size_t max, void (*each)(void *user, const li_local_message *message),
                                           void *user);
 
-/* The number of visible messages, including those of blocked groups, and the number of all messages. Threads: any. Since 0.1. */
+/* The number of visible messages, including those of blocked groups, and the number of all messages. Threads: any. */
 LI_API uint64_t li_local_queue_visible(li_local_queue *queue);
 LI_API uint64_t li_local_queue_count(li_local_queue *queue);
 
-/* Count the messages whose delay has not passed (ApproximateNumberOfMessagesDelayed). Threads: any. Since 0.2. */
+/* Count the messages whose delay has not passed (ApproximateNumberOfMessagesDelayed). Threads: any. */
 LI_API uint64_t li_local_queue_delayed(li_local_queue *queue);
 
-/* When the next hidden message becomes visible (Unix ms of the engine); UINT64_MAX: none is hidden. Since 0.1. */
+/* When the next hidden message becomes visible (Unix ms of the engine); UINT64_MAX: none is hidden. */
 LI_API uint64_t li_local_queue_next_visible_ms(li_local_queue *queue);
 
 /* Call on_change(user) after a send, a change that shortens a visibility timeout, or a deletion that unblocks a group; one listener a queue and user;
  * called from the sender's thread, or one of the store; must not call the queue. NULL ends it, but for a sender that is under way.
- * Errors: LI_E_NOMEM. Since 0.1. */
+ * Errors: LI_E_NOMEM. */
 LI_API li_status li_local_queue_listen(li_local_queue *queue, void (*on_change)(void *user), void *user);
 
-/* Delete all messages, and forget the deduplication IDs. Threads: any. Since 0.1. */
+/* Delete all messages, and forget the deduplication IDs. Threads: any. */
 LI_API void li_local_queue_purge(li_local_queue *queue);
 
-/* Delete all messages, but keep the deduplication IDs (PurgeQueue). Errors: those of the store's write. Threads: any. Since 0.3. */
+/* Delete all messages, but keep the deduplication IDs (PurgeQueue). Errors: those of the store's write. Threads: any. */
 LI_API li_status li_local_queue_clear(li_local_queue *queue);
 
-/* Get the name, the visibility timeout and (since 0.2) the delay of a queue. The name lives as long as the queue. */
+/* Get the name, the visibility timeout and the delay of a queue. The name lives as long as the queue. */
 LI_API const char *li_local_queue_get_name(const li_local_queue *queue);
 LI_API uint64_t li_local_queue_get_visibility_timeout_ms(const li_local_queue *queue);
 LI_API uint64_t li_local_queue_get_delay_ms(const li_local_queue *queue);
 
-/* The options is_fifo and is_content_based of the queue. Threads: any. Since 0.3. */
+/* The options is_fifo and is_content_based of the queue. Threads: any. */
 LI_API int32_t li_local_queue_is_fifo(const li_local_queue *queue);
 LI_API int32_t li_local_queue_is_content_based(const li_local_queue *queue);
 

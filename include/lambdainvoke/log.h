@@ -17,9 +17,9 @@ extern "C" {
 
 enum { LI_LOG_ERROR = 1, LI_LOG_WARN = 2, LI_LOG_INFO = 3, LI_LOG_DEBUG = 4 };
 
-enum { LI_LOGGER_NO_HANDLERS = 1 }; /* caps: the logger does not want function logs, so they are not produced. Since 0.2 */
+enum { LI_LOGGER_NO_HANDLERS = 1 }; /* caps: the logger does not want function logs, so they are not produced */
 /* caps: also report every failed invocation with its cause, at LI_LOG_ERROR, and every throttled synchronous invocation, at
- * LI_LOG_WARN. The cause includes the error message of the handler. Since 0.3 */
+ * LI_LOG_WARN. The cause includes the error message of the handler */
 enum { LI_LOGGER_FAILURES = 2 };
 
 /* One event is one line: text has no line end; control bytes and invalid UTF-8 come escaped (REL-84). A line of a handler that has more
@@ -39,10 +39,10 @@ typedef struct li_logger {
     void *self;
 } li_logger;
 
-/* A logger that prints warnings, errors and the cause of each failed attempt to standard error. It is never freed. Threads: any. Since 0.5. */
+/* A logger that prints warnings, errors and the cause of each failed attempt to standard error. It is never freed. Threads: any. */
 LI_API const li_logger *li_logger_stderr(void);
 
-/* The logger of the engine's options, for executors and other libraries that report through it; may be NULL. Threads: any. Since 0.3. */
+/* The logger of the engine's options, for executors and other libraries that report through it; may be NULL. Threads: any. */
 LI_API const li_logger *li_engine_get_logger(const li_engine *engine);
 
 #ifdef __cplusplus

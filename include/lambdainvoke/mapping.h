@@ -13,7 +13,7 @@ extern "C" {
 #endif
 
 enum { LI_MAPPING_REPORT_BATCH_ITEM_FAILURES = 1,   /* response_types: partial batch responses, as on AWS */
-       LI_MAPPING_REPORT_IF_PRESENT = 3 };          /* the same, but a response that is not a JSON object is a success. Since 0.3 */
+       LI_MAPPING_REPORT_IF_PRESENT = 3 };          /* the same, but a response that is not a JSON object is a success */
 
 typedef struct li_mapping_spec {
     size_t size;
@@ -28,17 +28,17 @@ typedef struct li_mapping_spec {
     uint32_t response_types;      /* LI_MAPPING_* */
     int32_t is_disabled;          /* 1: made disabled */
     const li_filter_ops *filtering; /* the implementation of filters, static; NULL: the built-in one, li_pattern_filter_ops() */
-    /* The following members apply only to streams and Kafka topics. Since 0.2. */
+    /* The following members apply only to streams and Kafka topics. */
     uint64_t max_age_ms;          /* MaximumRecordAgeInSeconds in milliseconds, 60000..604800000; 0: no limit */
     uint64_t position_ms;         /* StartingPositionTimestamp, with LI_POSITION_TIME */
     int32_t position;             /* StartingPosition: LI_POSITION_LATEST, _TRIM_HORIZON or _TIME; 0: not given */
     uint32_t max_attempts;        /* MaximumRetryAttempts + 1: 1..10001; 0: no limit */
     uint32_t parallel;            /* ParallelizationFactor 1..10; 0: 1 */
     int32_t is_halving;           /* 1: BisectBatchOnFunctionError */
-    /* The following members apply to any source. Since 0.2. */
+    /* The following members apply to any source. */
     li_slice replaces;            /* the UUID of a mapping to update. It keeps its UUID, checkpoints and state, and running batches finish */
     li_slice properties;          /* a JSON object of source settings in AWS's form, such as Topics, for li_source_finder; optional */
-    /* The following member applies only to streams. Since 0.2. */
+    /* The following member applies only to streams. */
     uint64_t tumbling_ms;         /* TumblingWindowInSeconds in milliseconds, 0..900000 */
 } li_mapping_spec;
 #define LI_MAPPING_SPEC_INIT                                                                            \
@@ -52,20 +52,20 @@ LI_API li_status li_mapping_spec_init(li_mapping_spec *spec, size_t size);
  * Errors: LI_E_VALIDATION or LI_E_INVALID a value, the function, the source or a filter is invalid (see the detail); LI_E_CONFLICT the source
  *         and function already have a mapping, which *mapping receives; LI_E_NOT_FOUND the mapping to replace does not exist; LI_E_NOTSUP the
  *         source does not support filters; LI_E_NOMEM; errors of the source's open and of the store. After an error, nothing was created.
- * Threads: any. Spec: ESM-1, 5, 8..11, 50, 55, 70..78, 220..228. Since 0.1. */
+ * Threads: any. Spec: ESM-1, 5, 8..11, 50, 55, 70..78, 220..228. */
 LI_API li_status li_mapping_create(li_engine *engine, const li_mapping_spec *spec, li_mapping **mapping, li_error *err);
 
 /* Superseded: remove the call. It does nothing, because every engine polls streams, Kafka topics and FIFO queues without a setup call.
- * Errors: LI_E_INVALID an argument is NULL. Threads: any. Since 0.2. */
+ * Errors: LI_E_INVALID an argument is NULL. Threads: any. */
 typedef struct li_mapping_kinds li_mapping_kinds;
 LI_API li_status li_mapping_kinds_add(li_engine *engine, const li_mapping_kinds *kinds, li_error *err);
 
 /* Stop polling and forget the mapping and its positions; a batch in flight finishes and is settled. Errors: LI_E_NOT_FOUND; what
- * the store says: the mapping stays. Threads: any, also inside a handler. Since 0.1. */
+ * the store says: the mapping stays. Threads: any, also inside a handler. */
 LI_API li_status li_mapping_remove(li_engine *engine, const char *uuid, size_t uuid_len, li_error *err);
 
 /* Enable or disable: a running batch finishes. Errors: LI_E_NOT_FOUND; what the store says: nothing has changed. Threads: any.
- * Spec: ESM-24. Since 0.1. */
+ * Spec: ESM-24. */
 LI_API li_status li_mapping_set_enabled(li_engine *engine, const char *uuid, size_t uuid_len, int32_t is_enabled,
                                         li_error *err);
 
@@ -90,7 +90,6 @@ typedef struct li_mapping_info {
     const char *reason;        /* StateTransitionReason: "USER_INITIATED", or the problem with the source; static */
     uint64_t changed_ms;       /* LastModified */
     uint64_t sequence;         /* increases with each mapping that is created */
-    /* Since 0.7. */
     uint64_t dropped;          /* records that will never be handled, and that reached no on-failure destination */
     uint64_t dead_letters;     /* records whose failure record the on-failure destination has taken */
     uint64_t failed_commits;   /* commits and checkpoints that have failed */
@@ -99,23 +98,23 @@ typedef struct li_mapping_info {
 } li_mapping_info;
 
 /* Fill *info with what a mapping is now and has done so far. Errors: LI_E_NOT_FOUND; what the store says when it is read first.
- * Threads: any. Since 0.1. */
+ * Threads: any. */
 LI_API li_status li_mapping_describe(li_engine *engine, const char *uuid, size_t uuid_len, li_mapping_info *info);
 /* Get the configuration of a mapping as JSON: {"source","function","kind","filters":[…],"more":{…},"window_ms","batch_size","max_concurrency",
  * "response_types","enabled","sequence","created_ms","changed_ms","result"}. filters is present only if the mapping has any. For a stream, more
  * has position, position_ms, max_attempts, max_age_ms, parallel, is_halving and on_failure. kind is absent for a local standard queue. result is
  * the LastProcessingResult, once a batch has ended.
  *   write  called once before this returns, with no lock held
- * Errors: LI_E_NOT_FOUND; LI_E_NOMEM; errors of the store. Threads: any. Since 0.2. */
+ * Errors: LI_E_NOT_FOUND; LI_E_NOMEM; errors of the store. Threads: any. */
 LI_API li_status li_mapping_settings(li_engine *engine, const char *uuid, size_t uuid_len,
                                      void (*write)(void *user, const char *data, size_t len), void *user);
-/* The mapping's UUID, by which the other functions know it; valid as long as the mapping. Threads: any. Since 0.1. */
+/* The mapping's UUID, by which the other functions know it; valid as long as the mapping. Threads: any. */
 LI_API const char *li_mapping_get_uuid(const li_mapping *mapping);
 
-/* All mappings in order of creation. each() may call the engine. Returns how many. Threads: any. Since 0.1. */
+/* All mappings in order of creation. each() may call the engine. Returns how many. Threads: any. */
 LI_API size_t li_mapping_each(li_engine *engine, void (*each)(void *user, const li_mapping_info *info), void *user);
 
-/* The progress of a mapping in one partition, shard or queue. Since 0.7. */
+/* The progress of a mapping in one partition, shard or queue. */
 typedef struct li_partition_progress {
     size_t size;
     const char *mapping;   /* its UUID */
@@ -133,7 +132,7 @@ typedef struct li_partition_progress {
  * seconds old.
  *   uuid  of the mapping; NULL: all mappings, in order of creation
  *   each  called with no lock held; its argument is valid until it returns
- * Errors: LI_E_NOT_FOUND; LI_E_INVALID engine or each is NULL; LI_E_NOMEM; errors of the store. Threads: any. Since 0.7. */
+ * Errors: LI_E_NOT_FOUND; LI_E_INVALID engine or each is NULL; LI_E_NOMEM; errors of the store. Threads: any. */
 LI_API li_status li_mapping_progress(li_engine *engine, const char *uuid, size_t uuid_len,
                                      void (*each)(void *user, const li_partition_progress *progress), void *user, li_error *err);
 

@@ -38,16 +38,16 @@ typedef struct li_metrics {
     uint64_t unreserved_concurrent_executions;  /* gauge, of all: in use by functions without a reservation */
     uint64_t claimed_account_concurrency;       /* gauge, of all: reserved, provisioned, and unreserved in use */
     uint64_t provisioned_concurrent_executions; /* gauge: provisioned environments at work */
-    uint64_t async_event_attempts;              /* the number of attempts that async_event_age_ms sums up. Since 0.2 */
-    uint64_t queued_records;                    /* gauge, of all: records that wait for their destination (delivery.queued). Since 0.6 */
-    uint64_t oldest_due_age_ms;                 /* gauge: how long the oldest due event has waited to start; of all: the maximum. Since 0.9 */
+    uint64_t async_event_attempts;              /* the number of attempts that async_event_age_ms sums up */
+    uint64_t queued_records;                    /* gauge, of all: records that wait for their destination (delivery.queued) */
+    uint64_t oldest_due_age_ms;                 /* gauge: how long the oldest due event has waited to start; of all: the maximum */
 } li_metrics;
 #define LI_METRICS_INIT { sizeof(li_metrics), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 LI_API li_status li_metrics_init(li_metrics *metrics, size_t size);
 
 /* Sums as of now, of one function or (name NULL) of all. Numbers are read without stopping the engine: while work is
  * going on they may be from slightly different moments; on an idle or driven engine they are exact.
- * Errors: LI_E_NOT_FOUND no such function. Threads: any. Spec: INV-720, INV-721. Since 0.1. */
+ * Errors: LI_E_NOT_FOUND no such function. Threads: any. Spec: INV-720, INV-721. */
 LI_API li_status li_metrics_get(li_engine *engine, const char *name, size_t name_len, li_metrics *metrics);
 
 enum { LI_HISTOGRAM_DURATION = 0, /* Duration */
@@ -60,24 +60,24 @@ enum { LI_HISTOGRAM_DURATION = 0, /* Duration */
  *   which   LI_HISTOGRAM_DURATION or LI_HISTOGRAM_AGE
  *   counts  receives the count of each bucket; the counts are not cumulative
  *   n       LI_HISTOGRAM_BUCKETS
- * Errors: LI_E_NOT_FOUND the function does not exist; LI_E_INVALID. Threads: any. Since 0.2. */
+ * Errors: LI_E_NOT_FOUND the function does not exist; LI_E_INVALID. Threads: any. */
 LI_API li_status li_metrics_histogram(li_engine *engine, const char *name, size_t name_len, int32_t which, uint64_t *counts,
                                       size_t n);
 
 /* All of it in Prometheus' text format: lambdainvoke_NAME for the engine, lambdainvoke_function_NAME{function="…"} for each
  * function, so that a sum over functions counts nothing twice.
  *   write  called with pieces of the text; user is handed through
- * Errors: LI_E_NOMEM. Threads: any. Since 0.1. */
+ * Errors: LI_E_NOMEM. Threads: any. */
 LI_API li_status li_metrics_text(li_engine *engine, void (*write)(void *user, const char *text, size_t text_len),
                                  void *user);
 
 /* The same text without the functions whose metrics are all zero, because nothing has invoked them. Each function adds about 2 KB to the
- * text, so use this with thousands of functions. Errors: LI_E_NOMEM. Threads: any. Since 0.3. */
+ * text, so use this with thousands of functions. Errors: LI_E_NOMEM. Threads: any. */
 LI_API li_status li_metrics_text_active(li_engine *engine, void (*write)(void *user, const char *text, size_t text_len), void *user);
 
 /* Move all counters from an engine that is being replaced to this one, and reset them there. The old engine may keep running, and you may call
  * this again before you free it.
- * Errors: LI_E_INVALID both arguments are the same engine. Threads: any. Since 0.2. */
+ * Errors: LI_E_INVALID both arguments are the same engine. Threads: any. */
 LI_API li_status li_metrics_continue(li_engine *engine, li_engine *before);
 
 /* One sample with all of its dimensions, as CloudWatch has them. */

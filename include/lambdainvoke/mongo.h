@@ -35,7 +35,7 @@ extern "C" {
  * secret. If the endpoint has no login, the engine's access provider (sources.h) fetches the mapping's BASIC_AUTH
  * secret. Both are read again after a failed login.
  *
- * Static. Threads: any; pure. Spec: ESM-160..164, 320, 321. Since 0.2. */
+ * Static. Threads: any; pure. Spec: ESM-160..164, 320, 321. */
 LI_API const li_part *li_part_mongo(void);
 
 #ifdef __cplusplus

@@ -102,7 +102,7 @@ typedef struct li_pattern_error {
 #define LI_PATTERN_ERROR_INIT { sizeof(li_pattern_error), 0, 0, 0u, { 0 }, { 0 } }
 LI_API li_status li_pattern_error_init(li_pattern_error *error, size_t size);
 
-/* The name of a kind ("numeric-shape"); "" for none. Static. Threads: any; pure. Spec: PAT-122. Since 0.1. */
+/* The name of a kind ("numeric-shape"); "" for none. Static. Threads: any; pure. Spec: PAT-122. */
 LI_API const char *li_pattern_error_name(int32_t kind);
 
 /* Compile one pattern.
@@ -113,11 +113,11 @@ LI_API const char *li_pattern_error_name(int32_t kind);
  *   error      may be NULL
  * Errors:  LI_E_VALIDATION the text is no pattern, *error says why; LI_E_NOMEM; LI_E_INVALID options out of range;
  *          LI_E_NOTSUP options have members that this library does not know.
- * Threads: any. Spec: PAT-1..PAT-10, PAT-40..PAT-48, PAT-50..PAT-62, PAT-70..PAT-72, PAT-80..PAT-96.  Since 0.1. */
+ * Threads: any. Spec: PAT-1..PAT-10, PAT-40..PAT-48, PAT-50..PAT-62, PAT-70..PAT-72, PAT-80..PAT-96. */
 LI_API li_status li_pattern_new(const li_allocator *allocator, const char *text, size_t len, const li_pattern_options *options,
                                 li_pattern **pattern, li_pattern_error *error);
 
-/* End a pattern; NULL is fine. No call with it may be under way. Threads: any. Since 0.1. */
+/* End a pattern; NULL is fine. No call with it may be under way. Threads: any. */
 LI_API void li_pattern_free(li_pattern *pattern);
 
 /* Does the event match? What follows the event's object is not looked at.
@@ -126,13 +126,13 @@ LI_API void li_pattern_free(li_pattern *pattern);
  *   err        may be NULL
  * Errors:  LI_E_JSON malformed or no object: offset, line and column in *err; LI_E_DEPTH deeper than max_event_depth;
  *          LI_E_TOO_LARGE 4 GiB and more; LI_E_NOMEM; LI_E_FULL elements of repeated arrays combine in too many ways.
- * Threads: any, many at once. Spec: PAT-11..PAT-30, PAT-43, PAT-123, PAT-124.  Since 0.1. */
+ * Threads: any, many at once. Spec: PAT-11..PAT-30, PAT-43, PAT-123, PAT-124. */
 LI_API li_status li_pattern_match(const li_pattern *pattern, const char *event, size_t len, int32_t *is_match, li_error *err);
 
 enum { LI_PATTERN_MEMBER_NONE = 0, LI_PATTERN_MEMBER_OBJECT = 1, LI_PATTERN_MEMBER_LIST = 2 };
 
 /* How the pattern names a top-level member: as an object, as a list of values, or not at all (PAT-113).
- * Threads: any; pure. Since 0.1. */
+ * Threads: any; pure. */
 LI_API int32_t li_pattern_get_member(const li_pattern *pattern, const char *name, size_t name_len);
 
 /* What became of one clause of a pattern against an event. */
@@ -160,7 +160,7 @@ typedef struct li_pattern_finding {
  *   each       returns non-zero to hear no more; the finding and its texts live during the call to it; it may call anything
  *              but li_pattern_free of this pattern
  * Errors:  as li_pattern_match; each() has not been called then.
- * Threads: any, many at once. Since 0.1. */
+ * Threads: any, many at once. */
 LI_API li_status li_pattern_explain(const li_pattern *pattern, const char *event, size_t len, int32_t *is_match, li_error *err,
                                     int32_t (*each)(void *user, const li_pattern_finding *finding), void *user);
 
@@ -173,7 +173,7 @@ typedef struct li_pattern_attribute {
 
 /* Do the attributes match a policy of LI_DIALECT_SNS_ATTRIBUTES? A malformed String.Array or Number counts as not there.
  * Errors:  LI_E_NOMEM; LI_E_INVALID another dialect; LI_E_TOO_LARGE.
- * Threads: any, many at once. Spec: PAT-116, TRG-42.  Since 0.1. */
+ * Threads: any, many at once. Spec: PAT-116, TRG-42. */
 LI_API li_status li_pattern_match_attributes(const li_pattern *pattern, const li_pattern_attribute *attributes,
                                              size_t n_attributes, int32_t *is_match, li_error *err);
 
@@ -182,10 +182,10 @@ LI_API li_status li_pattern_match_attributes(const li_pattern *pattern, const li
  *   options    borrowed for the call, for all patterns of the set; NULL: defaults
  *   set        out: owned by the caller, li_pattern_set_free
  * Errors:  LI_E_NOMEM; LI_E_INVALID; LI_E_NOTSUP.
- * Threads: any. Spec: PAT-109.  Since 0.1. */
+ * Threads: any. Spec: PAT-109. */
 LI_API li_status li_pattern_set_new(const li_allocator *allocator, const li_pattern_options *options, li_pattern_set **set);
 
-/* End a set with its patterns; NULL is fine. No call with it may be under way. Threads: any. Since 0.1. */
+/* End a set with its patterns; NULL is fine. No call with it may be under way. Threads: any. */
 LI_API void li_pattern_set_free(li_pattern_set *set);
 
 /* Add a pattern under an id of the caller's, or remove it. A match that is under way may or may not see the change; one that
@@ -193,11 +193,11 @@ LI_API void li_pattern_set_free(li_pattern_set *set);
  *   id         reported when the pattern matches
  *   error      may be NULL
  * Errors:  LI_E_VALIDATION, LI_E_NOMEM as li_pattern_new; LI_E_CONFLICT the id is in the set; LI_E_NOT_FOUND it is not.
- * Threads: any; changes wait for each other, never for a match nor a match for them. Spec: PAT-106, PAT-109.  Since 0.1. */
+ * Threads: any; changes wait for each other, never for a match nor a match for them. Spec: PAT-106, PAT-109. */
 LI_API li_status li_pattern_set_add(li_pattern_set *set, uint64_t id, const char *text, size_t len, li_pattern_error *error);
 LI_API li_status li_pattern_set_remove(li_pattern_set *set, uint64_t id);
 
-/* How many patterns are in the set. Threads: any. Since 0.1. */
+/* How many patterns are in the set. Threads: any. */
 LI_API uint64_t li_pattern_set_count(const li_pattern_set *set);
 
 /* One event against all patterns. each() gets the id of every pattern that matches, once, in no promised order, after the
@@ -207,7 +207,7 @@ LI_API uint64_t li_pattern_set_count(const li_pattern_set *set);
  *   each       may be NULL
  *   err        may be NULL
  * Errors:  as li_pattern_match; each() has not been called then, except for LI_E_NOMEM and LI_E_FULL.
- * Threads: any, many at once. Spec: PAT-11, PAT-23, PAT-109, PAT-124.  Since 0.1. */
+ * Threads: any, many at once. Spec: PAT-11, PAT-23, PAT-109, PAT-124. */
 LI_API li_status li_pattern_set_match(const li_pattern_set *set, const char *event, size_t len, li_error *err,
                                       int32_t (*each)(void *user, uint64_t id), void *user);
 
@@ -217,7 +217,7 @@ LI_API li_status li_pattern_set_match_attributes(const li_pattern_set *set, cons
                                                  int32_t (*each)(void *user, uint64_t id), void *user);
 
 /* What filters of event source mappings are read with, for li_mapping_spec.filtering: LI_DIALECT_MAPPING, a pattern of at most
- * 4096 characters. Static. Threads: any; pure. Spec: PAT-111..PAT-114, ESM-55, ESM-220..ESM-228.  Since 0.1. */
+ * 4096 characters. Static. Threads: any; pure. Spec: PAT-111..PAT-114, ESM-55, ESM-220..ESM-228. */
 LI_API const struct li_filter_ops *li_pattern_filter_ops(void);
 
 #ifdef __cplusplus

@@ -45,12 +45,12 @@ typedef void (*li_permission_seen)(void *user, const char *json, size_t len, con
  * Errors: LI_E_VALIDATION a member (detail STATEMENT); LI_E_NOT_FOUND function; LI_E_CONFLICT the id is taken, which is no fault in a
  *         program that adds its own at each start; LI_E_PRECONDITION another revision; LI_E_TOO_LARGE the policy would be over 20480
  *         bytes; LI_E_NOMEM. What the store says. The policy is as before then.
- * Threads: any. Spec: TRG-14..17. Since 0.1. */
+ * Threads: any. Spec: TRG-14..17. */
 LI_API li_status li_permission_add(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                    size_t qualifier_len, const li_permission *permission,
                                    li_permission_told statement, void *user, li_error *err);
 
-/* Remove one statement. revision_id may be (NULL, 0). Errors: LI_E_NOT_FOUND; LI_E_PRECONDITION. Threads: any. Since 0.1. */
+/* Remove one statement. revision_id may be (NULL, 0). Errors: LI_E_NOT_FOUND; LI_E_PRECONDITION. Threads: any. */
 LI_API li_status li_permission_remove(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                       size_t qualifier_len, const char *statement_id, size_t statement_id_len,
                                       const char *revision_id, size_t revision_id_len, li_error *err);
@@ -62,19 +62,19 @@ LI_API li_status li_permission_remove(li_engine *engine, const char *name, size_
  *   revision_id  the policy must have this revision; may be (NULL, 0)
  *   policy       may be NULL; called with the new policy
  * Errors: LI_E_INVALID the document; LI_E_NOTSUP it has another element or operator; LI_E_TOO_LARGE it has more than 20480 bytes; LI_E_NOT_FOUND
- *         the function, or the policy to be deleted; LI_E_PRECONDITION; LI_E_NOMEM; errors of the store. Threads: any. Since 0.3. */
+ *         the function, or the policy to be deleted; LI_E_PRECONDITION; LI_E_NOMEM; errors of the store. Threads: any. */
 LI_API li_status li_permission_put(li_engine *engine, const char *name, size_t name_len, const char *json, size_t json_len,
                                    const char *revision_id, size_t revision_id_len, li_policy_told policy, void *user, li_error *err);
 
 /* The policy as JSON {"Version","Id","Statement":[…]} and its revision.
- * Errors: LI_E_NOT_FOUND function, or it has no policy; LI_E_NOMEM. Threads: any. Since 0.1. */
+ * Errors: LI_E_NOT_FOUND function, or it has no policy; LI_E_NOMEM. Threads: any. */
 LI_API li_status li_permission_get(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                    size_t qualifier_len,
                                    li_policy_told policy, void *user, li_error *err);
 
 /* Each statement of a policy in order of adding, as JSON; warning is a sentence about what it leaves open (a service without
  * source ARN and account: the confused deputy), else "". Returns how many. each() must not change policies.
- * Threads: any. Spec: TRG-19. Since 0.1. */
+ * Threads: any. Spec: TRG-19. */
 LI_API size_t li_permission_each(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                  size_t qualifier_len,
                                  li_permission_seen each, void *user);

@@ -34,21 +34,21 @@ extern "C" {
  *   name    the name of this server, which must differ from those of all running servers (default: a unique name)
  *   ttl     the milliseconds without a heartbeat after which a server counts as dead; use the same value on all servers
  *           (default: 5000)
- * Keep the password in PGPASSFILE or a service file, not in the URI. Since 0.2. */
+ * Keep the password in PGPASSFILE or a service file, not in the URI. */
 LI_API const li_part *li_part_postgres(void);
 
 /* Get the SQL that creates or upgrades the tables. An administrator runs it if the server's role may not do so.
  * On tables from before release 0.6, a send with LI_INVOKE_REPLACE fails with LI_E_NOTSUP.
  *   schema  the name of the schema, or NULL for lambdainvoke; schema_len may be LI_Z
  *   write   called with each chunk of the text; any status other than LI_OK stops the output and is returned
- * Errors: LI_E_INVALID the name is invalid; LI_E_NOMEM. Threads: any. Since 0.2. */
+ * Errors: LI_E_INVALID the name is invalid; LI_E_NOMEM. Threads: any. */
 LI_API li_status li_postgres_schema(const char *schema, size_t schema_len,
                                     li_status (*write)(void *user, const char *text, size_t text_len), void *user,
                                     li_error *err);
 
 /* Superseded: call li_settings_refresh instead, which also applies the changes to the running engine.
  * Returns 1 if another server has changed the configuration since this store was opened, even after a refresh. store
- * must be open; for another kind of store, the result is 0. Threads: any. Since 0.2. */
+ * must be open; for another kind of store, the result is 0. Threads: any. */
 LI_API int32_t li_postgres_is_changed(const li_store *store);
 
 /* List the servers that share the database:
@@ -59,30 +59,29 @@ LI_API int32_t li_postgres_is_changed(const li_store *store);
  *   store  an open store of this library
  *   write  called with each chunk of the text; any status other than LI_OK stops the output and is returned
  * Errors: LI_E_INVALID another kind of store; LI_E_IO or LI_E_UNKNOWN the database does not respond. Threads: any; once
- *         connected, it waits for at most half of ttl. Since 0.2. */
+ *         connected, it waits for at most half of ttl. */
 LI_API li_status li_postgres_cluster(const li_store *store,
                                      li_status (*write)(void *user, const char *text, size_t text_len), void *user,
                                      li_error *err);
 
 /* Announce to the other servers that this one is shutting down. It does nothing for another kind of store. Threads:
- * any. Since 0.2. */
+ * any. */
 LI_API void li_postgres_leave(const li_store *store);
 
 /* Get the metrics of this server's database connections in the Prometheus text format, without querying the database.
- * The arguments are those of li_postgres_cluster. Errors: LI_E_INVALID, LI_E_NOMEM. Since 0.2. */
+ * The arguments are those of li_postgres_cluster. Errors: LI_E_INVALID, LI_E_NOMEM. */
 LI_API li_status li_postgres_metrics(const li_store *store,
                                      li_status (*write)(void *user, const char *text, size_t text_len), void *user);
 
 /* Move the counters from a store of this process that is being replaced, as li_metrics_continue does for
- * engines. Since 0.2. */
+ * engines. */
 LI_API void li_postgres_continue(const li_store *store, const li_store *before);
 
 /* Export the contents of a database in the format of li_sqlite_export: one {"event":{…}} or {"setting":{…}} for each
  * line. Servers may keep running meanwhile.
  *   uri    as for li_part_postgres; uri_len may be LI_Z
  *   write  called with each chunk of the text; any status other than LI_OK stops the export and is returned
- * Errors: LI_E_NOT_FOUND the database has no queue; LI_E_IO, LI_E_DENIED, LI_E_INVALID, LI_E_NOMEM. Threads: any.
- *         Since 0.2. */
+ * Errors: LI_E_NOT_FOUND the database has no queue; LI_E_IO, LI_E_DENIED, LI_E_INVALID, LI_E_NOMEM. Threads: any. */
 LI_API li_status li_postgres_export(const char *uri, size_t uri_len,
                                     li_status (*write)(void *user, const char *text, size_t text_len), void *user,
                                     li_error *err);

@@ -51,24 +51,24 @@ typedef struct li_process_options {
     void *user;
     int32_t input;     /* a descriptor for its standard input, such as a socket; 0: /dev/null */
     uint32_t reserved; /* 0 */
-    uint64_t flags;    /* LI_PROCESS_*. Since 0.3 */
+    uint64_t flags;    /* LI_PROCESS_* */
 } li_process_options;
 #define LI_PROCESS_OPTIONS_INIT { sizeof(li_process_options), NULL, NULL, NULL, 0u, NULL, NULL, NULL, 0, 0u, 0u }
 LI_API li_status li_process_options_init(li_process_options *options, size_t size);
 
 /* Create an empty set of children. This starts the watching thread and the guard process.
  * Errors: LI_E_NOTSUP the kernel is older than 5.3; LI_E_IO /bin/sh is missing, or no descriptor is available;
- *         LI_E_NOMEM. Threads: any. Since 0.2. */
+ *         LI_E_NOMEM. Threads: any. */
 LI_API li_status li_processes_new(li_processes **processes, li_error *err);
 
 /* Kill all children and their descendants, wait for them, and free the set with all its li_process handles. on_end is
- * called for each child. NULL is allowed. Threads: one; only callbacks may still be using the set. Since 0.2. */
+ * called for each child. NULL is allowed. Threads: one; only callbacks may still be using the set. */
 LI_API void li_processes_free(li_processes *processes);
 
 /* Have a folder and its contents removed when this process exits in any way. It is removed after the children have been
  * killed.
  *   folder  an absolute path; copied. It may no longer exist by then
- * Errors: LI_E_INVALID. Threads: any. Since 0.2. */
+ * Errors: LI_E_INVALID. Threads: any. */
 LI_API li_status li_processes_clean(li_processes *processes, const char *folder, li_error *err);
 
 /* Start a child. It is running when this returns. Callbacks may be called before that, and *process is already set
@@ -79,29 +79,28 @@ LI_API li_status li_processes_clean(li_processes *processes, const char *folder,
  *         LI_E_INVALID the options are invalid, or the file is not a program; LI_E_FULL too many processes or
  *         descriptors; LI_E_TOO_LARGE the arguments and environment are too large; LI_E_NOMEM, LI_E_IO. After an error,
  *         nothing is running.
- * Threads: any. Since 0.2. */
+ * Threads: any. */
 LI_API li_status li_process_start(li_processes *processes, const li_process_options *options, li_process **process,
                                   li_error *err);
 
 /* Send SIGTERM to a child's process group, and SIGKILL to whatever remains after grace_ms. This does not wait; on_end
- * reports the exit. If it is called again, the earlier deadline applies. Threads: any. Spec: INV-334. Since 0.2. */
+ * reports the exit. If it is called again, the earlier deadline applies. Threads: any. Spec: INV-334. */
 LI_API void li_process_end(li_process *process, uint32_t grace_ms);
 
 /* Free the handle of a child. No callback is called afterwards. This waits for a callback that is running on another
  * thread, so do not hold a lock that a callback takes. A child that is still running is killed, or stopped as
- * li_process_end has arranged. NULL is allowed. Threads: one.
- * Since 0.2. */
+ * li_process_end has arranged. NULL is allowed. Threads: one. */
 LI_API void li_process_free(li_process *process);
 
 /* Pass all output that a child has written so far to on_output before returning, including an incomplete line. Call it
  * when a response arrives, so that the log is complete. Do not hold a lock that on_output takes. Threads:
- * any. Since 0.2. */
+ * any. */
 LI_API void li_process_read(li_process *process);
 
-/* Get the highest resident size that was measured, in bytes. Threads: any. Spec: INV-145. Since 0.2. */
+/* Get the highest resident size that was measured, in bytes. Threads: any. Spec: INV-145. */
 LI_API uint64_t li_process_get_memory(const li_process *process);
 
-/* Get the process ID of a child, which is also the ID of its process group and session. Threads: any. Since 0.2. */
+/* Get the process ID of a child, which is also the ID of its process group and session. Threads: any. */
 LI_API int32_t li_process_get_id(const li_process *process);
 
 /* ---- C handlers in processes of their own */
@@ -115,27 +114,27 @@ LI_API int32_t li_process_get_id(const li_process *process);
  *   arguments  the child's argv, as in li_process_options; copied. The function's name is appended
  *   executor   receives the executor, for li_function_spec.executor or li_executor_register; valid until
  *              li_workers_free
- * Errors: LI_E_NOMEM; LI_E_INVALID arguments is empty. Threads: any. Spec: INV-144, INV-145. Since 0.2. */
+ * Errors: LI_E_NOMEM; LI_E_INVALID arguments is empty. Threads: any. Spec: INV-144, INV-145. */
 LI_API li_status li_workers_new(li_processes *processes, const char *const *arguments, li_executor *executor,
                                 li_error *err);
-/* Free the executor, after li_engine_free. Threads: one. Since 0.2. */
+/* Free the executor, after li_engine_free. Threads: one. */
 LI_API void li_workers_free(li_executor *executor);
 
 /* Run the main loop of such a child. It reads invocations from standard input, and runs them with a function of this
  * engine, which it drives. If the engine was created with li_worker_logger, function logs go to standard output.
  *
- * Since 0.9, the handler gets the parent's attempt, deadline and memory size, and can snooze or choose its retry. Both
+ * The handler gets the parent's attempt, deadline and memory size, and can snooze or choose its retry. Both
  * processes need 0.9 for that. Sends, triggers, mappings and changes of a function's settings fail with LI_E_NOTSUP, unless
  * this engine has a durable queue. Standard input becomes /dev/null, and stdout is line-buffered. SIGTERM is ignored unless
  * it has a handler, and programs that the child starts inherit that.
- * Returns: the exit status, which is 0 when the input has ended. Since 0.2. */
+ * Returns: the exit status, which is 0 when the input has ended. */
 LI_API int32_t li_worker_main(li_engine *engine, const char *function, size_t function_len);
 LI_API const li_logger *li_worker_logger(void);
 
-/* The mapping on Lambda has ReportBatchItemFailures. Without this flag, a failed record fails its whole batch. Since 0.8. */
+/* The mapping on Lambda has ReportBatchItemFailures. Without this flag, a failed record fails its whole batch. */
 enum { LI_RELAY_PARTIAL_RESPONSES = 1 };
 
-/* An invocation that this process has got from Lambda's Runtime API. Each text may be NULL. Since 0.8. */
+/* An invocation that this process has got from Lambda's Runtime API. Each text may be NULL. */
 typedef struct li_relay {
     size_t size;
     const char *request_id;
@@ -152,7 +151,7 @@ typedef struct li_relay {
  * environment variables. Lambda enforces the deadline, so give their functions the longest timeout. Pass
  * the client context to li_invoke.
  *   relay  borrowed until the next call; NULL ends it
- * Errors: LI_E_INVALID engine or get_variable is NULL, or the size or a flag is wrong. Threads: any, while no handler runs. Since 0.8. */
+ * Errors: LI_E_INVALID engine or get_variable is NULL, or the size or a flag is wrong. Threads: any, while no handler runs. */
 LI_API li_status li_engine_relay(li_engine *engine, li_relay *relay);
 
 #ifdef __cplusplus

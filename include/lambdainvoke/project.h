@@ -48,10 +48,10 @@ LI_API li_status li_project_options_init(li_project_options *options, size_t siz
  *   options  borrowed for the call; may be NULL
  *   project  receives the result, even after LI_E_INVALID, so that you can read its problems
  * Errors: LI_E_INVALID a file is missing or has errors, or no template declares one of the parameters; all errors are
- *         listed as problems, and err has the first; LI_E_NOMEM. Since 0.3. */
+ *         listed as problems, and err has the first; LI_E_NOMEM. */
 LI_API li_status li_project_read(const char *path, const li_project_options *options, li_project **project,
                                  li_error *err);
-/* Free a project. The resources that it has created stay. NULL is fine. Since 0.3. */
+/* Free a project. The resources that it has created stay. NULL is fine. */
 LI_API void li_project_free(li_project *project);
 
 /* Make a stack match the project, as li_template_apply does. Its errors and warnings become problems of the project,
@@ -60,15 +60,14 @@ LI_API void li_project_free(li_project *project);
  *            `code` callback, each function and layer gets its inline code or a placeholder as its package, and
  *            li_project_describe says where the code is. Missing code is then no error, because the caller may supply a
  *            handler of its own.
- * Errors: those of li_template_apply; LI_E_MISUSE the project was read with errors, or with LI_PROJECT_CONFIG_ONLY.
- *         Since 0.3. */
+ * Errors: those of li_template_apply; LI_E_MISUSE the project was read with errors, or with LI_PROJECT_CONFIG_ONLY. */
 LI_API li_status li_project_apply(li_project *project, li_stack *stack, const li_apply_options *options, li_error *err);
 
 /* Describe a project as a JSON object with these members:
  *   Resources   a list of objects with the members in the next table
  *   Aliases     for each Type, and under "resource" for all types, the logical IDs by their other names. These are the
  *               physical name, and the logical ID without CDK's hash, in that order of precedence. A name is left out
- *               if it is ambiguous, or is a logical ID itself. Since 0.4
+ *               if it is ambiguous, or is a logical ID itself
  *   Outputs     the value of each output, by its name, or by STACK-NAME if an earlier stack has that name
  *   Parameters  the names that the templates declare
  *   Skipped     LogicalId, Type and Reason of each resource that is not created
@@ -90,7 +89,7 @@ LI_API li_status li_project_apply(li_project *project, li_stack *stack, const li
  *               the options that `sam build` passes to esbuild
  * The argument stack is the one that the project was applied to. If it is NULL, no resource is created, and references
  * are not resolved.
- * Errors: those of the writer; LI_E_NOMEM. Since 0.3. */
+ * Errors: those of the writer; LI_E_NOMEM. */
 LI_API li_status li_project_describe(li_project *project, const li_stack *stack, const li_writer *to);
 
 /* An error or a warning. It stays valid until the next li_project_apply. */
@@ -105,20 +104,20 @@ typedef struct li_project_problem {
 } li_project_problem;
 
 /* Get the problem, template or path at index i, starting at 0, or NULL after the last. The paths are those of the
- * templates, in the same order. A project that was read with errors has paths, but no templates. Since 0.3. */
+ * templates, in the same order. A project that was read with errors has paths, but no templates. */
 LI_API const li_project_problem *li_project_get_problem(const li_project *project, size_t i);
 LI_API const li_template *li_project_get_template(const li_project *project, size_t i);
 LI_API const char *li_project_get_path(const li_project *project, size_t i);
 /* Get the real path of each file that li_project_read has read, or NULL after the last. Read the project again when one
- * changes. Since 0.3. */
+ * changes. */
 LI_API const char *li_project_get_file(const li_project *project, size_t i);
-/* Get the real path of the templates' folder, or "" if there is none. Since 0.3. */
+/* Get the real path of the templates' folder, or "" if there is none. */
 LI_API const char *li_project_get_folder(const li_project *project);
-/* Get the region that samconfig or the Serverless Framework's state file names, or "". Since 0.3. */
+/* Get the region that samconfig or the Serverless Framework's state file names, or "". */
 LI_API const char *li_project_get_region(const li_project *project);
-/* Get the region that the `env` of the project's CDK stacks names, or "" if they name none or several. Since 0.7. */
+/* Get the region that the `env` of the project's CDK stacks names, or "" if they name none or several. */
 LI_API const char *li_project_get_cdk_region(const li_project *project);
-/* The same for their account. Since 0.7. */
+/* The same for their account. */
 LI_API const char *li_project_get_cdk_account(const li_project *project);
 
 /* Where the code of a function or a layer is. Paths are absolute. A string that does not apply is "". */
@@ -142,7 +141,7 @@ typedef struct li_project_code {
  *   call, input  as the callback gets them
  *   path         a folder or zip file to use instead of the template's location; may be NULL
  *   code         receives the result, which stays valid until the next call with this project
- * Errors: LI_E_NOT_FOUND the path does not exist, or is neither a folder nor a zip file. Since 0.3. */
+ * Errors: LI_E_NOT_FOUND the path does not exist, or is neither a folder nor a zip file. */
 LI_API li_status li_project_locate_code(li_project *project, const li_template_call *call, const char *input,
                                         const char *path, const li_project_code **code, li_error *err);
 
@@ -166,11 +165,11 @@ LI_API li_status li_test_options_init(li_test_options *options, size_t size);
  * and errors go to the report, and to the test's logger or else to standard error. A later load sees the exports.
  *   path     as for li_project_read
  *   options  may be NULL
- * Errors: those of li_project_read and li_project_apply; LI_E_MISUSE the engine is not a test. Since 0.7. */
+ * Errors: those of li_project_read and li_project_apply; LI_E_MISUSE the engine is not a test. */
 LI_API li_status li_test_load(li_engine *test, const char *path, const li_test_options *options, li_error *err);
 
 /* Create a test in the region of the project's samconfig, or in the region and account of its CDK stacks, and load the
- * project. After an error, *test is NULL. Since 0.7. */
+ * project. After an error, *test is NULL. */
 LI_API li_status li_test_open(li_engine **test, const char *path, const li_test_options *options, li_error *err);
 
 #ifdef __cplusplus

@@ -42,11 +42,11 @@ enum {
     LI_TAIL_CLIENT_CONTEXT = 2,
     LI_TAIL_IDEMPOTENCY_KEY = 3,
     LI_TAIL_TENANT = 4,
-    LI_TAIL_DELAY = 5,           /* a uint64_t: the milliseconds from accepted_ms until the event was first due. Since 0.4 */
-    LI_TAIL_UNIQUE_KEY = 6,      /* since 0.4 */
-    LI_TAIL_DATE = 7,            /* a uint64_t: the not_before_ms of an event that follows the wall clock. Since 0.5 */
-    LI_TAIL_REPLACE = 8,         /* one byte, always the first entry: the event was sent with LI_INVOKE_REPLACE. Since 0.6 */
-    LI_TAIL_ORIGIN = 9           /* two uint64_t: the first_sent_ms and sequence of the failed job that this event retries. Since 0.7 */
+    LI_TAIL_DELAY = 5,           /* a uint64_t: the milliseconds from accepted_ms until the event was first due */
+    LI_TAIL_UNIQUE_KEY = 6,
+    LI_TAIL_DATE = 7,            /* a uint64_t: the not_before_ms of an event that follows the wall clock */
+    LI_TAIL_REPLACE = 8,         /* one byte, always the first entry: the event was sent with LI_INVOKE_REPLACE */
+    LI_TAIL_ORIGIN = 9           /* two uint64_t: the first_sent_ms and sequence of the failed job that this event retries */
 };
 
 /* A leased event: header and bytes belong to the queue and stay where they are until ack, delay or release. */
@@ -71,7 +71,7 @@ typedef struct li_queue_stats {
     uint64_t leased;
     uint64_t bytes;              /* payloads and tails of both */
     uint64_t oldest_accepted_ms; /* of one lane; 0 when it is empty, and for all lanes. Finding it may take a look at every event. A caller
-                                  * that does not need it sets it to UINT64_MAX first, and the queue may then leave it out (since 0.4) */
+                                  * that does not need it sets it to UINT64_MAX first, and the queue may then leave it out */
 } li_queue_stats;
 
 enum {
@@ -79,12 +79,12 @@ enum {
     LI_QUEUE_ORDERED = 2,        /* take gives (due, acceptance) order exactly */
     LI_QUEUE_SHARED = 4,         /* several engines may use one store */
     LI_QUEUE_AT_ONCE = 8,        /* done of a put is called before the put returns, or not at all */
-    LI_QUEUE_UNIQUE_KEYS = 16,   /* it calls li_queue_host.unique_key; only durable and shared queues need to. Since 0.4 */
+    LI_QUEUE_UNIQUE_KEYS = 16,   /* it calls li_queue_host.unique_key; only durable and shared queues need to */
     LI_QUEUE_REPLACES = 32       /* a shared queue's put applies the rules of LI_INVOKE_REPLACE to an event with LI_TAIL_REPLACE. It reports
-                                  * an event that it has replaced as it does a duplicate's. Other queues have the method replace. Since 0.6 */
+                                  * an event that it has replaced as it does a duplicate's. Other queues have the method replace */
 };
 
-/* The states of a job, which is an event of a job queue (jobs.h). An event in a queue is in one of the first four. Since 0.6. */
+/* The states of a job, which is an event of a job queue (jobs.h). An event in a queue is in one of the first four. */
 enum {
     LI_JOB_DUE = 1,              /* it waits, function_failures is 0, and its time has come */
     LI_JOB_SCHEDULED = 2,        /* the same, but its time has not come */
@@ -93,7 +93,7 @@ enum {
     LI_JOB_FAILED = 5            /* it has failed for good, and is in the store */
 };
 
-/* The events of one lane by state. Since 0.6. */
+/* The events of one lane by state. */
 typedef struct li_queue_counts {
     size_t size;
     uint64_t due;
@@ -103,7 +103,7 @@ typedef struct li_queue_counts {
     uint64_t first_due_ms;       /* the earliest due_ms of those that wait; UINT64_MAX if none does */
 } li_queue_counts;
 
-/* A position in the order of (due, acceptance). The queue chooses the numbers, and {0, 0} is before all events. Since 0.6. */
+/* A position in the order of (due, acceptance). The queue chooses the numbers, and {0, 0} is before all events. */
 typedef struct li_queue_cursor {
     uint64_t due;
     uint64_t sequence;
@@ -111,7 +111,7 @@ typedef struct li_queue_cursor {
 
 enum { LI_QUEUE_PREVIEW = 256 }; /* the bytes of a payload that list must give */
 
-/* An event as list and get show it. Everything is borrowed for the call of the visitor. Since 0.6. */
+/* An event as list and get show it. Everything is borrowed for the call of the visitor. */
 typedef struct li_queue_entry {
     size_t size;
     li_event_header header;
@@ -147,25 +147,25 @@ typedef struct li_queue_host {
     li_status (*key)(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id, uint64_t accepted_ms);
     uint64_t (*keys_since)(void *engine);
     /* Reports that another engine has put events into a lane that this engine has not opened. The engine then opens it and takes them. Call it
-     * from any thread, but not from inside a method of the queue. May be NULL. Since 0.2. */
+     * from any thread, but not from inside a method of the queue. May be NULL. */
     void (*found)(void *engine, const char *lane);
     /* Grants this engine n units of a function's reserved concurrency, and returns how many it is using now. Units above n are returned as
-     * invocations end. Call it as you call found, or from inside borrow. Since 0.2. */
+     * invocations end. Call it as you call found, or from inside borrow. */
     uint64_t (*lend)(void *engine, const char *function, uint64_t n);
     /* Reports that the event with this ID has this unique key (the tail LI_TAIL_UNIQUE_KEY). A durable queue calls it from inside open for each
      * such event, and fails if it does not return LI_OK. A shared queue instead keeps the keys unique itself: it does not store an event whose
      * key is taken, and reports the event that has the key before it calls done. It must not be called with a lock that the queue's methods take.
-     * May be NULL. Since 0.4. */
+     * May be NULL. */
     li_status (*unique_key)(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id);
-    void *internal; /* for this library's own queues. A host of your own sets it to NULL. Since 0.5 */
+    void *internal; /* for this library's own queues. A host of your own sets it to NULL */
 } li_queue_host;
 
 enum {
     LI_QUEUE_NOTE_STATE = 1,      /* something about the queue itself: recovered, read-only, full, working again */
     LI_QUEUE_NOTE_QUARANTINED = 2, /* an accepted event was read and found damaged: it is set aside and counts as dropped */
     LI_QUEUE_NOTE_WARNING = 3,    /* like STATE, but logged as a warning, even from inside open */
-    LI_QUEUE_NOTE_UNREADABLE = 4, /* a read has failed, and its event waits. This shows as an outage for 30 seconds. Since 0.7 */
-    LI_QUEUE_NOTE_READABLE = 5    /* that outage is over. Since 0.7 */
+    LI_QUEUE_NOTE_UNREADABLE = 4, /* a read has failed, and its event waits. This shows as an outage for 30 seconds */
+    LI_QUEUE_NOTE_READABLE = 5    /* that outage is over */
 };
 
 /* Called once for each put that returned LI_OK, perhaps before it returns, from any thread. status says whether the
@@ -274,26 +274,26 @@ typedef struct li_queue_ops {
     void (*unpin)(void *self, li_queue_pin *pin);
 
     /* The queue's part of li_engine_check. It returns LI_OK, or the error that a put would get now (LI_E_NOSPC, LI_E_IO) with the reason in err. It
-     * checks again each time, but must not wait for a disk. NULL: the engine goes by the results of put. Since 0.2. */
+     * checks again each time, but must not wait for a disk. NULL: the engine goes by the results of put. */
     li_status (*check)(void *self, li_error *err);
 
     /* Asks for more of a function's reserved concurrency, which all engines of a shared queue divide among them. The engine calls it when it has
      * used up its share. If more is available, call the host's lend. Unused units should be returned soon. The units of an engine that died
      * become free after timeout_ms, the function's longest timeout. It may wait for the database, but not for other engines. NULL: each engine
-     * may use the whole reservation. Since 0.2. */
+     * may use the whole reservation. */
     void (*borrow)(void *self, const char *function, uint64_t reserved, uint64_t timeout_ms);
 
     /* The process may exit or be killed while handlers run. Undo the effect of start for all held leases, so that they do not add to lost_starts.
      * The leases stay valid. The engine calls it when a drain or stop begins, after each start from then on, and at the deadline, where flush
-     * follows. Any thread may call it, and it must not wait long. NULL: the queue does not count lost starts. Since 0.3. */
+     * follows. Any thread may call it, and it must not wait long. NULL: the queue does not count lost starts. */
     void (*interrupt)(void *self);
 
     /* Implements li_engine_abandon, in a child of fork, possibly more than once. Close what the child has inherited, without writing and
-     * without waiting for a lock. No other method is called afterwards. NULL: nothing is closed. Since 0.5. */
+     * without waiting for a lock. No other method is called afterwards. NULL: nothing is closed. */
     void (*abandon)(void *self);
 
     /* The next three methods show the events to li_jobs_count, li_jobs_list and li_job_get, and change nothing. They see each earlier ack and
-     * delay. An error goes to the caller. NULL: those functions fail with LI_E_NOTSUP. Since 0.6.
+     * delay. An error goes to the caller. NULL: those functions fail with LI_E_NOTSUP.
      *
      * count sets the members of counts, which the caller has set to those of an empty lane. */
     li_status (*count)(void *self, uint32_t lane, uint64_t now_ms, li_queue_counts *counts);
@@ -306,14 +306,13 @@ typedef struct li_queue_ops {
     li_status (*get)(void *self, uint32_t lane, const li_id *id, li_queue_visitor each, void *user);
 
     /* An attempt has failed, and a delay with this token follows. Keep a copy of the text with the event, in place of an earlier one. A durable
-     * queue stores it no later than that delay. Without memory or space, the queue may drop the text. NULL: waiting jobs show no error.
-     * Since 0.6. */
+     * queue stores it no later than that delay. Without memory or space, the queue may drop the text. NULL: waiting jobs show no error. */
     void (*note_error)(void *self, uint64_t token, const char *text, size_t len);
 
     /* Store an event in place of a leased one, which has the same ID, lane and unique key. It counts as newly accepted, and has no error and no
      * lost starts. The results and done are as for put, and a crash leaves exactly one of the two. If done gets LI_OK, the lease has ended;
      * after any error it goes on. A durable queue with this method reports its unique keys in order of acceptance. NULL: LI_INVOKE_REPLACE
-     * fails with LI_E_NOTSUP. It needs take_id. Since 0.6. */
+     * fails with LI_E_NOTSUP. It needs take_id. */
     li_status (*replace)(void *self, uint64_t token, const li_queue_event *event, li_queue_done done, void *user, li_error *err);
 } li_queue_ops;
 
@@ -327,13 +326,13 @@ typedef struct li_queue {
  *   tag   LI_TAIL_*
  *   len   out: the number of bytes, or 0 if the tail has no such tag; may be NULL
  * Returns a pointer into the tail, or NULL if it has no such tag. The bytes do not end in NUL, and are not aligned. The search ends at an entry
- * that is cut off. Threads: any. Since 0.6. */
+ * that is cut off. Threads: any. */
 LI_API const char *li_tail_find(const char *tail, uint32_t tail_len, uint32_t tag, size_t *len);
 
 /* A queue in memory: first in first out for equal due times, blocks recycled. What it holds ends with the process.
  *   allocator  borrowed for the queue's life; NULL: malloc
  *   queue      out: give it to li_engine_options.queue, whose engine then frees it
- * Errors: LI_E_NOMEM. Threads: any. Spec: INV-211. Since 0.1. */
+ * Errors: LI_E_NOMEM. Threads: any. Spec: INV-211. */
 LI_API li_status li_queue_memory_new(const li_allocator *allocator, li_queue *queue);
 
 #ifdef __cplusplus

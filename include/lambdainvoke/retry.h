@@ -21,8 +21,8 @@ typedef struct li_retry_limits {
     uint64_t max_age_ms;     /* counted from when the event was first due; at least 1 */
     uint32_t max_retries;    /* only function faults use up retries */
     uint32_t reserved;       /* 0 */
-    uint64_t backoff_ms;     /* the wait after the first function fault, which doubles with each further one; 0: Lambda's waits. Since 0.4 */
-    uint64_t backoff_max_ms; /* the longest such wait; 0: no cap. Since 0.4 */
+    uint64_t backoff_ms;     /* the wait after the first function fault, which doubles with each further one; 0: Lambda's waits */
+    uint64_t backoff_max_ms; /* the longest such wait; 0: no cap */
 } li_retry_limits;
 #define LI_RETRY_LIMITS_INIT { sizeof(li_retry_limits), 21600000u, 2u, 0u, 0u, 0u }
 LI_API li_status li_retry_limits_init(li_retry_limits *limits, size_t size);
@@ -39,7 +39,7 @@ LI_API li_status li_retry_limits_init(li_retry_limits *limits, size_t size);
  * Errors:  LI_E_INVALID failures or max_age_ms is 0, or the fault is unknown;
  *          LI_E_NOTSUP limits has a member that this library does not know.
  * Threads: any; it takes no lock, allocates nothing and calls no callback.
- * Spec:    INV-203, INV-204, INV-206, INV-217.  Since 0.1. */
+ * Spec:    INV-203, INV-204, INV-206, INV-217. */
 LI_API li_status li_retry_next(const li_retry_limits *limits, int32_t fault, uint32_t failures, uint64_t age_ms,
                                int32_t *verdict, uint64_t *wait_ms);
 
@@ -84,7 +84,7 @@ LI_API li_status li_retry_aws_options_init(li_retry_aws_options *options, size_t
 
 /* Make AWS's policy for li_engine_options.retry; the engine that it is given to frees it. Errors: LI_E_NOMEM; LI_E_INVALID options
  * out of range.
- * Threads: any. Since 0.1. */
+ * Threads: any. */
 LI_API li_status li_retry_aws_new(const li_retry_aws_options *options, li_retry_policy *policy);
 
 #ifdef __cplusplus

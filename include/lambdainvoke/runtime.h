@@ -49,15 +49,15 @@ typedef struct li_runtimes_options {
     int32_t (*is_there)(void *user, void *request);
     void *user;
     /* As can_run of li_executor_ops. It is not called while an attached runtime waits for the function. NULL:
-     * always. Since 0.3. */
+     * always. */
     int32_t (*can_run)(void *user, const li_function_info *function, const char *attributes, size_t attributes_len,
                        li_error *why);
     /* The maximum number of processes (default: 0, no limit). At the limit, an idle process of any function is stopped
      * to make room. If none is idle, the invocation is throttled with LI_DETAIL_PROCESSES: events and the batches of
-     * mappings wait without using up a retry, and the functions that wait take turns. Since 0.4. */
+     * mappings wait without using up a retry, and the functions that wait take turns. */
     size_t max_processes;
     /* Nonzero: on Managed Instances, an extension may register for INVOKE, although it gets no such events (default: 0,
-     * the registration is refused, as on AWS). Since 0.4. */
+     * the registration is refused, as on AWS). */
     size_t is_lenient;
 } li_runtimes_options;
 #define LI_RUNTIMES_OPTIONS_INIT { sizeof(li_runtimes_options), NULL, NULL, NULL, NULL, NULL, NULL, 0, 0 }
@@ -66,7 +66,7 @@ LI_API li_status li_runtimes_options_init(li_runtimes_options *options, size_t s
 /* Create the executor for an engine's functions that are bound to "proc:". runtimes must outlive the engine.
  * Errors: LI_E_INVALID start or stop is missing; LI_E_CONFLICT the engine already has an executor for "proc:";
  *         LI_E_NOMEM.
- * Threads: any. Since 0.2. */
+ * Threads: any. */
 LI_API li_status li_runtimes_new(li_engine *engine, const li_runtimes_options *options, li_runtimes **runtimes,
                                  li_error *err);
 /* Free the runtimes, after li_engine_free. NULL is allowed. A retained runtime stays valid until it is released, and
@@ -78,12 +78,12 @@ LI_API void li_runtimes_free(li_runtimes *runtimes);
  * function must be bound to "proc:", and need not exist yet.
  *   name     the plain name of the function
  *   runtime  receives a reference that you must release. The runtime keeps working until li_runtimes_free
- * Errors: LI_E_VALIDATION the name is invalid; LI_E_NOMEM. Threads: any. Since 0.2. */
+ * Errors: LI_E_VALIDATION the name is invalid; LI_E_NOMEM. Threads: any. */
 LI_API li_status li_runtimes_attach(li_runtimes *runtimes, const char *name, size_t name_len, li_runtime **runtime,
                                     li_error *err);
 
 /* Retain or release a runtime. After stop, the requests of a retained runtime get an error that makes its client
- * exit. Threads: any. Since 0.2. */
+ * exit. Threads: any. */
 LI_API void li_runtime_retain(li_runtime *runtime);
 LI_API void li_runtime_release(li_runtime *runtime);
 
@@ -98,20 +98,19 @@ typedef struct li_runtime_request li_runtime_request;
  *   respond  called once after li_runtime_end, from any thread. For a waiting `next` request, that is when an event
  *            arrives or the environment ends. The response is borrowed for the call
  *   request  receives a handle that is valid until li_runtime_end
- * Errors: LI_E_NOMEM, and respond is not called, so respond with 500 yourself. Threads: any. Spec: INV-401..412.
- *         Since 0.2. */
+ * Errors: LI_E_NOMEM, and respond is not called, so respond with 500 yourself. Threads: any. Spec: INV-401..412. */
 LI_API li_status li_runtime_begin(li_runtime *runtime, const li_api_request *head, li_api_respond respond, void *user,
                                   li_runtime_request **request);
 /* Add a chunk of the body. Bytes beyond the size limit are counted and discarded, and the response reports the error.
  * Errors: LI_E_WOULD_BLOCK the function's caller reads slowly, and nothing was consumed. Do not use the request until
  *         ready has been called, which may happen before this returns. Then add the same chunk again, or end the
  *         request.
- * Threads: one at a time. Since 0.2. */
+ * Threads: one at a time. */
 LI_API li_status li_runtime_add(li_runtime_request *request, const char *data, size_t len);
 /* End a request, because it is complete or because the client has disconnected.
  *   trailers  the trailers of a chunked body; may be NULL
  *   is_whole  0 if the body was cut off (INV-406)
- * Threads: as for li_runtime_add. The request is invalid afterwards. Since 0.2. */
+ * Threads: as for li_runtime_add. The request is invalid afterwards. */
 LI_API void li_runtime_end(li_runtime_request *request, const li_api_header *trailers, size_t n_trailers,
                            int32_t is_whole);
 
@@ -121,19 +120,19 @@ LI_API void li_runtime_end(li_runtime_request *request, const li_api_header *tra
  * a new process.
  *   status            the exit status, or minus the signal that killed it
  *   is_out_of_memory  1 if it was killed for exceeding its memory
- * Threads: any, also inside start. Since 0.2. */
+ * Threads: any, also inside start. */
 LI_API void li_runtime_exited(li_runtime *runtime, int32_t status, int32_t is_out_of_memory);
 /* Report output of the process. It goes to the log of the current invocation, or of the next one if none is running.
- * Threads: any, also inside drain. Since 0.2. */
+ * Threads: any, also inside drain. */
 LI_API void li_runtime_log(li_runtime *runtime, const char *text, size_t len);
 /* Report the peak memory of the process, for Max Memory Used in the REPORT line. Threads: any, also inside
- * drain. Since 0.2. */
+ * drain. */
 LI_API void li_runtime_set_memory_used(li_runtime *runtime, uint64_t bytes);
 
 /* Extract a zip file as the API extracts code, for example a layer of another account that the user has downloaded.
  *   folder  must not exist. It is created with all of its contents, or not at all
  * Errors: LI_E_CORRUPT or LI_E_INVALID the zip file is damaged, or has an unsafe path; LI_E_NOTSUP the library was
- *         built without minizip; LI_E_IO, LI_E_NOSPC, LI_E_NOMEM. Threads: any. Since 0.3. */
+ *         built without minizip; LI_E_IO, LI_E_NOSPC, LI_E_NOMEM. Threads: any. */
 LI_API li_status li_code_unpack(const char *zip, size_t len, const char *folder, li_error *err);
 
 /* ---- extensions: they send their requests to the port of their runtime */
@@ -164,25 +163,25 @@ typedef struct li_extension_options {
     void *user;
 } li_extension_options;
 #define LI_EXTENSION_OPTIONS_INIT { sizeof(li_extension_options), NULL, NULL, NULL, NULL, NULL, NULL, NULL }
-LI_API li_status li_extension_options_init(li_extension_options *options, size_t size); /* Since 0.3. */
+LI_API li_status li_extension_options_init(li_extension_options *options, size_t size);
 
 /* Declare the extensions of a runtime. The initialization then ends only when each of them has registered and asked for
  * an event, and an invocation waits until they have finished with the previous one. Without this call, only internal
  * extensions can register.
  * Errors: LI_E_INVALID it was called before; LI_E_NOMEM. release is not called after an error.
- * Threads: inside start, before you start a process. Spec: INV-430..434, INV-440, INV-441. Since 0.3. */
+ * Threads: inside start, before you start a process. Spec: INV-430..434, INV-440, INV-441. */
 LI_API li_status li_runtime_set_extensions(li_runtime *runtime, li_init *init, const li_extension_options *options,
                                            li_error *err);
 /* Send the SHUTDOWN event to the external extensions that have registered for it. Call it once, when the runtime's
  * process has exited or will never start, and keep serving the port until the extensions have exited.
  *   deadline_ms  when you will kill them, in Unix milliseconds
- * Threads: any. Spec: INV-334, INV-431. Since 0.3. */
+ * Threads: any. Spec: INV-334, INV-431. */
 LI_API void li_runtime_shut_down_extensions(li_runtime *runtime, uint64_t deadline_ms);
 /* Report that the process of an external extension has exited. Unless the environment was ending anyway, its
  * initialization or its current invocation fails with Extension.Crash, and the next invocation starts a new
  * environment.
  *   status  the exit status, or minus the signal that killed it
- * Threads: any. Spec: INV-432. Since 0.3. */
+ * Threads: any. Spec: INV-432. */
 LI_API void li_runtime_extension_exited(li_runtime *runtime, const char *name, int32_t status);
 
 #ifdef __cplusplus

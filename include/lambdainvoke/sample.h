@@ -39,7 +39,7 @@ typedef struct li_sample_value {
 } li_sample_value;
 
 /* Every sample event, by service and event in the order of their names. info is borrowed for the call.
- * Threads: any; pure. Spec: TRG-214, TRG-218. Since 0.1. */
+ * Threads: any; pure. Spec: TRG-214, TRG-218. */
 LI_API void li_event_sample_each(void (*each)(void *user, const li_sample_info *info), void *user);
 
 /* Make a sample event: one JSON document, two blanks a level, a newline at its end; the same arguments give the same bytes.
@@ -51,7 +51,7 @@ LI_API void li_event_sample_each(void (*each)(void *user, const li_sample_info *
  * A region that is given also changes the host names, unless dns-suffix is given.
  * Errors: LI_E_NOT_FOUND (LI_DETAIL_SAMPLE) no such service, event or parameter: the text says which there are;
  *         LI_E_INVALID a value that its parameter does not take; LI_E_NOMEM. write is not called then.
- * Threads: any. Spec: TRG-214, TRG-215, TRG-216, TRG-217, TRG-218, TRG-219. Since 0.1. */
+ * Threads: any. Spec: TRG-214, TRG-215, TRG-216, TRG-217, TRG-218, TRG-219. */
 LI_API li_status li_event_sample(const li_allocator *allocator, const char *service, size_t service_len, const char *event,
                                  size_t event_len, const li_sample_value *values, size_t n_values,
                                  void (*write)(void *user, const char *data, size_t len), void *user, li_error *err);

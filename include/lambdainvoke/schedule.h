@@ -45,7 +45,7 @@ typedef struct li_zone_source {
  *   source     taken, also on failure; NULL: the system's files
  *   zones      out: owned by the caller, li_zones_free; schedules made with it may live longer
  * Errors: LI_E_NOMEM; LI_E_INVALID a table without a required method.
- * Threads: any, also many at once on one cache. Spec: TRG-154. Since 0.1. */
+ * Threads: any, also many at once on one cache. Spec: TRG-154. */
 LI_API li_status li_zones_new(const li_allocator *allocator, const li_zone_source *source, li_zones **zones, li_error *err);
 LI_API void li_zones_free(li_zones *zones);
 
@@ -74,15 +74,15 @@ LI_API li_status li_schedule_options_init(li_schedule_options *options, size_t s
  * Errors: LI_E_INVALID the expression (LI_DETAIL_SCHEDULE, err->offset is the byte that is wrong, the text says what would
  *         be right), the name of a zone (LI_DETAIL_ZONE), or an option; LI_E_NOT_FOUND no such zone; LI_E_CORRUPT its file
  *         is damaged (LI_DETAIL_ZONE_FILE); LI_E_IO; LI_E_NOMEM; LI_E_NOTSUP unknown options.
- * Threads: any. Spec: TRG-132, 135, 138..149, 153, 154. Since 0.1. */
+ * Threads: any. Spec: TRG-132, 135, 138..149, 153, 154. */
 LI_API li_status li_schedule_new(const li_allocator *allocator, const char *expression, size_t expression_len,
                                  const li_schedule_options *options, li_schedule **schedule, li_error *err);
 LI_API void li_schedule_free(li_schedule *schedule);
 
-/* LI_SCHEDULE_RATE, LI_SCHEDULE_CRON or LI_SCHEDULE_AT. Threads: any. Since 0.1. */
+/* LI_SCHEDULE_RATE, LI_SCHEDULE_CRON or LI_SCHEDULE_AT. Threads: any. */
 LI_API int32_t li_schedule_get_form(const li_schedule *schedule);
 
-/* How many seconds east of UTC the schedule's zone is at a time; 0 for UTC. Threads: any; pure. Spec: TRG-197. Since 0.1. */
+/* How many seconds east of UTC the schedule's zone is at a time; 0 for UTC. Threads: any; pure. Spec: TRG-197. */
 LI_API int32_t li_schedule_get_offset(const li_schedule *schedule, int64_t at_s);
 
 /* The next times, each strictly after after_s, in order. The work is bounded whatever the expression, and allocates nothing.
@@ -90,7 +90,7 @@ LI_API int32_t li_schedule_get_offset(const li_schedule *schedule, int64_t at_s)
  *   times, max  the caller's
  *   n           out: how many there are; fewer than max when the schedule ends
  * Errors: LI_E_INVALID schedule, times or n is NULL. Threads: any, many at once; pure.
- * Spec: TRG-133, 134, 136, 150, 151, 155..158, REL-59. Since 0.1. */
+ * Spec: TRG-133, 134, 136, 150, 151, 155..158, REL-59. */
 LI_API li_status li_schedule_next(const li_schedule *schedule, int64_t after_s, int64_t *times, size_t max, size_t *n);
 
 #ifdef __cplusplus

@@ -44,10 +44,10 @@ typedef struct li_schema_decoder {
 
 /* Set the engine's decoder, which then stays until the engine is freed.
  * Errors: LI_E_INVALID decode is missing; LI_E_CONFLICT the engine already has a decoder; LI_E_NOMEM.
- * Threads: any. Spec: ESM-246. Since 0.2. */
+ * Threads: any. Spec: ESM-246. */
 LI_API li_status li_schema_decoder_set(li_engine *engine, const li_schema_decoder *decoder, li_error *err);
 
-/* Get the engine's decoder, or NULL if it has none. Threads: any. Since 0.2. */
+/* Get the engine's decoder, or NULL if it has none. Threads: any. */
 LI_API const li_schema_decoder *li_schema_decoder_get(li_engine *engine);
 
 #ifdef __cplusplus

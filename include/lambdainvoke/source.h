@@ -24,8 +24,8 @@ enum {
     LI_SOURCE_LEASED = 4,       /* items come back by themselves when not settled in time */
     LI_SOURCE_OWN_POSITION = 8, /* the source stores positions */
     LI_SOURCE_GROUPS = 16,      /* items carry an order key */
-    LI_SOURCE_STOPS = 32,       /* for an unordered queue: call stop whenever the mapping stops reading it. Since 0.2 */
-    LI_SOURCE_DATES = 64        /* for a stream: arrival_ms is by the wall clock, such as a broker's time or host->date_ms. Since 0.5 */
+    LI_SOURCE_STOPS = 32,       /* for an unordered queue: call stop whenever the mapping stops reading it */
+    LI_SOURCE_DATES = 64        /* for a stream: arrival_ms is by the wall clock, such as a broker's time or host->date_ms */
 };
 
 typedef struct li_source_lane { /* shard, partition, queue; texts belong to the source until close */
@@ -42,7 +42,7 @@ typedef struct li_source_position {
     size_t size;
     li_slice stored;       /* for LI_POSITION_STORED, the checkpoint, possibly from a previous run. With traits, it is the sequence of the last
                               finished record, or a li_fetch.position. Without traits, it is the last value given to position_put */
-    uint64_t time_ms;      /* the time of LI_POSITION_TIME. Since 0.3, with LI_POSITION_LATEST: if the mapping has been updated or restored, its
+    uint64_t time_ms;      /* the time of LI_POSITION_TIME. With LI_POSITION_LATEST: if the mapping has been updated or restored, its
                               creation time on the clock of host->date_ms, and otherwise 0. Start there, so that no record is skipped */
     int32_t kind;          /* LI_POSITION_* */
     uint32_t reserved;
@@ -70,15 +70,15 @@ typedef struct li_fetch {
     int32_t is_end;        /* out: 1: the lane is closed and drained */
     int32_t reserved;
     void *internal;        /* the source's, until release */
-    /* The following members apply to sources with traits. Since 0.2. */
+    /* The following members apply to sources with traits. */
     uint64_t seen_ms;      /* out: all records that arrived before this time of host->now_ms have been returned; 0: unknown */
     li_slice position;     /* out: the checkpoint once this whole fetch is finished (default: the last item's sequence). Set it if the first fetch
                               at LI_POSITION_LATEST or _TIME returns no record. Otherwise a restart skips records until one is finished */
-    /* The following members apply to all sources. Since 0.2. */
+    /* The following members apply to all sources. */
     size_t wanted;         /* in: how many records the mapping could process now, including this fetch. A source should prefetch no more */
     uint64_t hold_ms;      /* in: how long a batch may hold these records: the batching window plus the function's timeout. If the queue's
                               visibility timeout is shorter, extend it to this time plus 30 seconds (ESM-82) */
-    size_t n_retried;      /* in: how many of the lane's records a consumer holds for another attempt. Since 0.8 */
+    size_t n_retried;      /* in: how many of the lane's records a consumer holds for another attempt */
 } li_fetch;
 
 enum { LI_SETTLE_DONE = 1, LI_SETTLE_RETRY = 2, LI_SETTLE_DROP = 3, /* delete, give back, gave up (reported already) */
@@ -91,7 +91,7 @@ enum { LI_SETTLE_DONE = 1, LI_SETTLE_RETRY = 2, LI_SETTLE_DROP = 3, /* delete, g
  *   LI_SOURCE_FATAL   the source has failed permanently, and its mapping is disabled */
 enum { LI_SOURCE_LANES = 1, LI_SOURCE_REVOKE = 2, LI_SOURCE_FATAL = 3, LI_SOURCE_READY = 4 };
 
-/* The incidents that a source reports with li_source_host.report. Since 0.7. */
+/* The incidents that a source reports with li_source_host.report. */
 enum {
     LI_SOURCE_SKIPPED = 1,       /* n records will never be handled, for example because of retention or their type */
     LI_SOURCE_COMMIT_FAILED = 2, /* a commit has failed after the source had accepted it */
@@ -117,21 +117,20 @@ typedef struct li_source_host {
     const char *source_arn;
     void (*md5)(const void *data, size_t len, uint8_t digest[16]); /* NULL: none */
     void *host;
-    /* Since 0.2 for sources with traits, and since 0.3 for all. */
     /* Reports a failure of the source, or its recovery with LI_OK (ESM-20). reason is a static StateTransitionReason. text describes the failure,
      * is copied, and may be NULL. The failure is logged when the reason changes. Until the recovery, LastProcessingResult shows the text for
-     * LI_E_DENIED, and a general connection error for LI_E_IO, LI_E_TIMEOUT and LI_E_NOT_FOUND. Since 0.3, a text that begins with "PROBLEM: ", as
+     * LI_E_DENIED, and a general connection error for LI_E_IO, LI_E_TIMEOUT and LI_E_NOT_FOUND. A text that begins with "PROBLEM: ", as
      * AWS's results do, is shown unchanged for every error, and is also logged when only the text changes. */
     void (*state)(void *host, li_status status, const char *reason, const char *text);
     const char *uuid;      /* the mapping's UUID, which survives updates and restarts; use it as the consumer's name (ESM-143) */
     const li_source_position *from; /* the mapping's starting position */
     /* Records a metric of the mapping under its AWS name, such as "OffsetLag". metric must be a static string. */
     void (*measure)(void *host, const char *metric, uint64_t value);
-    /* The following member applies to all sources. Since 0.2. */
+    /* The following member applies to all sources. */
     /* Reports the queue's visibility timeout as soon as it is known. A function with a longer timeout is then refused (ESM-39). */
     void (*hides)(void *host, uint64_t hidden_ms);
-    uint64_t (*date_ms)(void *host); /* Unix milliseconds by the wall clock. It equals now_ms until that clock is set. Since 0.5 */
-    /* The following members apply to all sources. Since 0.7. The functions are NULL in a host that does not support them. */
+    uint64_t (*date_ms)(void *host); /* Unix milliseconds by the wall clock. It equals now_ms until that clock is set */
+    /* The following members apply to all sources. The functions are NULL in a host that does not support them. */
     /* Counts an incident, and logs it at a bounded rate. Any thread may call it. lane may be NULL. text is copied, and must have no
      * secret. n is the number of skipped records, or 0 if that is unknown, which counts as one. */
     void (*report)(void *host, int32_t incident, const li_source_lane *lane, uint64_t n, const char *text);
@@ -143,7 +142,7 @@ typedef struct li_source_host {
     int32_t is_consumer;    /* 1: the mapping is of li_consume. It holds failed messages, and settles messages in any order */
 } li_source_host;
 
-/* What a source knows about the records of a lane that still wait. The engine sets all figures to unknown first. Since 0.7. */
+/* What a source knows about the records of a lane that still wait. The engine sets all figures to unknown first. */
 typedef struct li_source_backlog {
     size_t size;
     const char *position;  /* the committed one, with LI_SOURCE_OWN_POSITION; valid until the next call of the source. NULL: unknown */
@@ -187,7 +186,7 @@ typedef struct li_filter_ops {
     void (*free)(void *filter);                                                                            /* required */
 } li_filter_ops;
 
-/* Traits describe how a kind of source behaves. Since 0.2. */
+/* Traits describe how a kind of source behaves. */
 enum { LI_TRAIT_KEEPS = 1,         /* a stream or topic: the engine holds failed records, and they block their lane. A queue has _ORDERED or
                                       LI_SOURCE_GROUPS instead */
        LI_TRAIT_LIMITS = 2,        /* mappings may limit retries and record age, bisect batches, and have an on-failure destination */
@@ -212,7 +211,7 @@ typedef struct li_source_traits {
 
 /* A request to delete, return, extend or commit records, which the source may complete later. Its pointers are valid only until change returns,
  * so copy what you need. DONE, RETRY and DROP apply to the messages of queues. EXTEND applies to messages whose batch runs longer than their
- * visibility timeout. Since 0.2. */
+ * visibility timeout. */
 typedef struct li_source_change {
     size_t size;
     const li_source_lane *lane;
@@ -228,7 +227,7 @@ typedef struct li_source_change {
 } li_source_change;
 
 /* Copies a record for li_source_ops.read. properties is empty, or has in any form what the source's own dead-letter destination needs
- * besides the record, such as a content type. It fails only with LI_E_NOMEM. Since 0.7. */
+ * besides the record, such as a content type. It fails only with LI_E_NOMEM. */
 typedef li_status (*li_record_taker)(void *user, const struct li_batch_record *record, li_slice properties);
 
 /* The engine calls these methods one at a time, from its threads or from li_next.
@@ -302,7 +301,6 @@ typedef struct li_source_ops {
      * by the names, living as long as the item (ESM-223, ESM-355). LI_E_NOMEM. NULL: no filters. */
     li_status (*view)(void *self, const li_item *item, const li_writer *metadata, li_slice data[2]);
 
-    /* Since 0.2. */
     const li_source_traits *traits;      /* static; NULL: a queue with one lane */
     li_status (*change)(void *self, const li_source_change *change);     /* NULL: the blocking methods settle, extend and commit are used */
     /* Writes the members of traits->batch_info, without braces, for a failure record about these items. n is 0 if the final invocation of a
@@ -310,11 +308,11 @@ typedef struct li_source_ops {
     li_status (*describe)(void *self, const li_source_lane *lane, const li_item *const *items, size_t n, const li_writer *out);
 
     /* Fills in the figures that the source knows about a started lane, without blocking. The thread that asks for a mapping's progress
-     * may call it too, but never during another method. May be NULL. Since 0.7. */
+     * may call it too, but never during another method. May be NULL. */
     void (*backlog)(void *self, const li_source_lane *lane, li_source_backlog *backlog);
     /* Completes a record (batch.h) that the engine has filled in from its item, for example with headers. It must then call take once, and
      * return that result. Unlike the other methods, it runs on the threads of handlers, so it may use only the item and state that never
-     * changes. The members from reply_to on count only if take gets this record, and not a copy. NULL: the item has everything. Since 0.7. */
+     * changes. The members from reply_to on count only if take gets this record, and not a copy. NULL: the item has everything. */
     li_status (*read)(void *self, const li_item *item, struct li_batch_record *record, li_record_taker take, void *user);
 } li_source_ops;
 

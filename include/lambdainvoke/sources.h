@@ -21,13 +21,13 @@
 extern "C" {
 #endif
 
-/* Superseded: remove the call of li_mapping_kinds_add, whose argument this is. Static. Threads: any; pure. Since 0.2. */
+/* Superseded: remove the call of li_mapping_kinds_add, whose argument this is. Static. Threads: any; pure. */
 LI_API const li_mapping_kinds *li_sources_kinds(void);
 
 /* Set or get the annotations of a mapping, in which the API stores its tags. They are JSON of up to 64 KiB, and are
  * deleted with the mapping. write is called once, before the function returns.
  * Errors: LI_E_NOT_FOUND the mapping does not exist or has no annotations; LI_E_INVALID; errors of the store. Threads:
- *         any. Since 0.2. */
+ *         any. */
 LI_API li_status li_mapping_annotate(li_engine *engine, const char *uuid, size_t uuid_len, li_slice text,
                                      li_error *err);
 LI_API li_status li_mapping_get_annotations(li_engine *engine, const char *uuid, size_t uuid_len,
@@ -58,11 +58,11 @@ typedef struct li_source_finder {
 
 /* Add a finder, which stays until the engine is freed. An engine has up to 16, and asks them in the order in which they
  * were added.
- * Errors: LI_E_INVALID find is missing; LI_E_FULL; LI_E_NOMEM. Threads: any. Since 0.2. */
+ * Errors: LI_E_INVALID find is missing; LI_E_FULL; LI_E_NOMEM. Threads: any. */
 LI_API li_status li_source_finder_add(li_engine *engine, const li_source_finder *finder, li_error *err);
 
 /* What a connector may look up before it logs in to a broker, and the Lambda API when it gets code from
- * S3. Since 0.3. */
+ * S3. */
 enum {
     LI_ACCESS_SECRET = 1, /* the name is a URI of SourceAccessConfigurations, and the result is the secret's value */
     /* the name is the ARN of an MSK cluster, and the result is the JSON response of GetBootstrapBrokers */
@@ -90,11 +90,10 @@ typedef struct li_access_provider {
 } li_access_provider;
 
 /* Set the access provider of an engine. Call it before you connect the engine to brokers.
- * Errors: LI_E_INVALID a method is missing; LI_E_CONFLICT the engine already has a provider; LI_E_NOMEM. Threads: any.
- *         Since 0.3. */
+ * Errors: LI_E_INVALID a method is missing; LI_E_CONFLICT the engine already has a provider; LI_E_NOMEM. Threads: any. */
 LI_API li_status li_access_provider_set(li_engine *engine, const li_access_provider *provider, li_error *err);
 /* Get the access provider of an engine, or NULL if it has none. It lives as long as the engine. Threads:
- * any. Since 0.3. */
+ * any. */
 LI_API const li_access_provider *li_access_provider_get(li_engine *engine);
 
 typedef struct li_local_stream li_local_stream;
@@ -118,11 +117,11 @@ LI_API li_status li_local_stream_options_init(li_local_stream_options *options, 
  *   stream  receives a handle that is valid until the engine is freed; may be NULL
  * Errors: LI_E_CONFLICT the stream exists, and *stream receives it; LI_E_VALIDATION the name or a value is invalid;
  *         LI_E_FULL limits.local_streams is reached; LI_E_NOMEM; errors of the store.
- * Threads: any. Since 0.2. */
+ * Threads: any. */
 LI_API li_status li_local_stream_new(li_engine *engine, const li_local_stream_options *options,
                                      li_local_stream **stream, li_error *err);
 
-/* Find a stream or topic by its name. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.2. */
+/* Find a stream or topic by its name. Errors: LI_E_NOT_FOUND. Threads: any. */
 LI_API li_status li_local_stream_get(li_engine *engine, const char *name, size_t name_len, li_local_stream **stream);
 
 typedef struct li_local_stream_info {
@@ -131,17 +130,17 @@ typedef struct li_local_stream_info {
     uint64_t n_records, n_bytes;
     uint32_t n_shards;     /* the number of open shards */
     int32_t is_log;        /* 1: it is a Kafka topic */
-    uint64_t n_unread;     /* records that a mapping has not finished, or that no mapping has read. Since 0.3 */
-    uint64_t retention_ms; /* Since 0.3 */
-    uint64_t created_ms;   /* when it was created in this run, in Unix milliseconds. Since 0.3 */
+    uint64_t n_unread;     /* records that a mapping has not finished, or that no mapping has read */
+    uint64_t retention_ms;
+    uint64_t created_ms;   /* when it was created in this run, in Unix milliseconds */
 } li_local_stream_info;
 
 /* List all streams and topics, newest first, and return their number. each may call the engine. Threads:
- * any. Since 0.2. */
+ * any. */
 LI_API size_t li_local_stream_each(li_engine *engine, void (*each)(void *user, const li_local_stream_info *info),
                                    void *user);
 
-/* Describe one stream. info->size must be set. Errors: LI_E_INVALID. Threads: any. Since 0.3. */
+/* Describe one stream. info->size must be set. Errors: LI_E_INVALID. Threads: any. */
 LI_API li_status li_local_stream_describe(li_local_stream *stream, li_local_stream_info *info);
 
 typedef struct li_local_shard {
@@ -153,10 +152,10 @@ typedef struct li_local_shard {
     uint64_t last_sequence; /* none of its records has a higher sequence number */
 } li_local_shard;
 
-/* Describe a shard by its number. shard->size must be set. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.3. */
+/* Describe a shard by its number. shard->size must be set. Errors: LI_E_NOT_FOUND. Threads: any. */
 LI_API li_status li_local_stream_get_shard(li_local_stream *stream, uint32_t number, li_local_shard *shard);
 
-/* Get the ARN of a stream, for li_mapping_spec. It is valid as long as the stream. Threads: any; pure. Since 0.2. */
+/* Get the ARN of a stream, for li_mapping_spec. It is valid as long as the stream. Threads: any; pure. */
 LI_API const char *li_local_stream_get_arn(const li_local_stream *stream);
 
 /* Append a record to the shard of its partition key (PutRecord).
@@ -166,11 +165,11 @@ LI_API const char *li_local_stream_get_arn(const li_local_stream *stream);
  * At max_bytes, a stream deletes the oldest records that all of its mappings have finished. It never deletes unread
  * records to make room.
  * Errors: LI_E_VALIDATION the key is invalid; LI_E_TOO_LARGE the record exceeds 10 MiB or max_bytes; LI_E_FULL the
- *         stream is full of unread records; LI_E_NOMEM. Threads: any, also inside a handler. Since 0.2. */
+ *         stream is full of unread records; LI_E_NOMEM. Threads: any, also inside a handler. */
 LI_API li_status li_local_stream_put(li_local_stream *stream, const char *key, size_t key_len, const char *data,
                                      size_t data_len, char sequence[24]);
 
-/* The parameters and results of PutRecord. Since 0.3. */
+/* The parameters and results of PutRecord. */
 typedef struct li_local_record {
     size_t size;
     li_slice key, data; /* as for li_local_stream_put */
@@ -182,7 +181,7 @@ typedef struct li_local_record {
 #define LI_LOCAL_RECORD_INIT { sizeof(li_local_record), { NULL, 0 }, { NULL, 0 }, -1, "", 0u, 0u }
 LI_API li_status li_local_record_init(li_local_record *record, size_t size);
 
-/* Like li_local_stream_put, but it can also select the shard, and reports it. Since 0.3. */
+/* Like li_local_stream_put, but it can also select the shard, and reports it. */
 LI_API li_status li_local_stream_put_record(li_local_stream *stream, li_local_record *record);
 
 /* Split a shard into two halves (SplitShard), or merge two adjacent shards (MergeShards). Shards are numbered from 0 in
@@ -190,7 +189,7 @@ LI_API li_status li_local_stream_put_record(li_local_stream *stream, li_local_re
  * children (ESM-106).
  * Errors: LI_E_NOT_FOUND the shard does not exist or is closed; LI_E_INVALID the shard has only one hash key, or the
  *         shards are not adjacent; LI_E_FULL the stream has had 1000 shards; LI_E_NOMEM. After an error, nothing has
- *         changed. Threads: any. Since 0.2. */
+ *         changed. Threads: any. */
 LI_API li_status li_local_stream_split(li_local_stream *stream, uint32_t shard);
 LI_API li_status li_local_stream_merge(li_local_stream *stream, uint32_t shard, uint32_t neighbour);
 
@@ -212,16 +211,16 @@ typedef struct li_local_table_options {
 #define LI_LOCAL_TABLE_OPTIONS_INIT { sizeof(li_local_table_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0, 0u }
 LI_API li_status li_local_table_options_init(li_local_table_options *options, size_t size);
 
-/* Create the stream of a table. Errors and threads: as for li_local_stream_new. Since 0.3. */
+/* Create the stream of a table. Errors and threads: as for li_local_stream_new. */
 LI_API li_status li_local_table_new(li_engine *engine, const li_local_table_options *options, li_local_stream **stream,
                                     li_error *err);
 
-/* Find the stream of a table by the table's name. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.3. */
+/* Find the stream of a table by the table's name. Errors: LI_E_NOT_FOUND. Threads: any. */
 LI_API li_status li_local_table_get(li_engine *engine, const char *name, size_t name_len, li_local_stream **stream);
 
 /* A change of an item. Items are in DynamoDB's JSON, such as {"id":{"S":"a"}}. A new image alone is an INSERT, an old
  * image alone is a REMOVE, and both are a MODIFY. The record has those of them that the view type
- * selects. Since 0.3. */
+ * selects. */
 typedef struct li_local_change {
     size_t size;
     li_slice new_image, old_image;
@@ -236,7 +235,7 @@ LI_API li_status li_local_change_init(li_local_change *change, size_t size);
 /* Append the record of a change.
  * Errors: LI_E_INVALID it is not the stream of a table; LI_E_VALIDATION an item or a key is missing or malformed;
  *         LI_E_TOO_LARGE an item has more than 1 MiB of JSON; those of li_local_stream_put. Threads: any, also inside a
- *         handler. Since 0.3. */
+ *         handler. */
 LI_API li_status li_local_table_put(li_local_stream *stream, li_local_change *change, li_error *err);
 
 /* ---- local Kafka topics (logs). A mapping of one receives events in the format of Amazon MSK.
@@ -250,26 +249,26 @@ LI_API li_status li_local_log_new(li_engine *engine, const li_local_stream_optio
  *   key, value  any bytes, up to 10 MiB together; NULL is Kafka's null
  *   offset      receives the record's offset; may be NULL
  * Errors: LI_E_NOT_FOUND the partition does not exist; LI_E_TOO_LARGE and LI_E_FULL as for li_local_stream_put;
- *         LI_E_NOMEM. Threads: any. Since 0.2. */
+ *         LI_E_NOMEM. Threads: any. */
 LI_API li_status li_local_log_put(li_local_stream *log, uint32_t partition, const char *key, size_t key_len,
                                   const char *value, size_t value_len, uint64_t *offset);
 
 /* Append a record that has headers, as li_local_log_put does. The headers count toward its size, and their types are
  * not stored.
  *   record  its key, value and headers are used
- * Errors: those of li_local_log_put; LI_E_INVALID record is NULL. Threads: any. Since 0.7. */
+ * Errors: those of li_local_log_put; LI_E_INVALID record is NULL. Threads: any. */
 LI_API li_status li_local_log_put_record(li_local_stream *log, uint32_t partition, const struct li_batch_record *record,
                                          uint64_t *offset);
 
 /* Revoke a partition from the mappings that read it, as in a rebalance of their consumer group, or assign it to them
  * again. They then resume at their committed offset. Records that they finish within grace_ms are committed; with 0,
  * the partition is lost at once.
- * Errors: LI_E_NOT_FOUND the partition does not exist. Threads: any. Spec: ESM-358. Since 0.2. */
+ * Errors: LI_E_NOT_FOUND the partition does not exist. Threads: any. Spec: ESM-358. */
 LI_API li_status li_local_log_revoke(li_local_stream *log, uint32_t partition, uint64_t grace_ms);
 LI_API li_status li_local_log_assign(li_local_stream *log, uint32_t partition);
 
 /* Get the lowest committed offset of a partition among its mappings, which is that of the first unfinished record.
- * Errors: LI_E_NOT_FOUND nothing has been committed, or the partition does not exist. Threads: any. Since 0.2. */
+ * Errors: LI_E_NOT_FOUND nothing has been committed, or the partition does not exist. Threads: any. */
 LI_API li_status li_local_log_get_committed(li_local_stream *log, uint32_t partition, uint64_t *offset);
 
 /* ---- local FIFO queues. A li_local_fifo is a local queue with the option is_fifo, which local_queue.h describes, and
@@ -295,12 +294,12 @@ LI_API li_status li_local_fifo_options_init(li_local_fifo_options *options, size
  *   queue  out, may be NULL
  * Errors: LI_E_CONFLICT the name is taken (*queue is the queue that has it); LI_E_VALIDATION name or range;
  *         LI_E_NOT_FOUND dead-letter queue; LI_E_FULL limits.local_queues; LI_E_NOMEM; the errors of the store.
- *         Threads: any. Since 0.2. */
+ *         Threads: any. */
 LI_API li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *options, li_local_fifo **queue,
                                    li_error *err);
 
 /* Look up a FIFO queue. Superseded: call li_local_queue_find instead.
- * Errors: LI_E_NOT_FOUND. Threads: any. Since 0.2. */
+ * Errors: LI_E_NOT_FOUND. Threads: any. */
 LI_API li_status li_local_fifo_get(li_engine *engine, const char *name, size_t name_len, li_local_fifo **queue);
 
 /* Send a message. Superseded: call li_local_queue_send_message instead.
@@ -308,13 +307,13 @@ LI_API li_status li_local_fifo_get(li_engine *engine, const char *name, size_t n
  *   duplicate  deduplication ID, up to 128 bytes: another message with the same ID within 5 minutes is accepted but not
  *              delivered; (NULL, 0): none
  * Errors: LI_E_VALIDATION group or duplicate; LI_E_TOO_LARGE over 1 MiB; LI_E_FULL the queue has reached max_messages
- *         or limits.local_queue_bytes; LI_E_NOMEM; the errors of the store. Threads: any. Since 0.2. */
+ *         or limits.local_queue_bytes; LI_E_NOMEM; the errors of the store. Threads: any. */
 LI_API li_status li_local_fifo_send(li_local_fifo *queue, const char *group, size_t group_len, const char *duplicate,
                                     size_t duplicate_len, const char *body, size_t body_len);
 
 /* Look at message number index, where 0 is the oldest and messages in flight count too. The pointers are valid until it
  * is deleted. Superseded: call li_local_queue_peek instead.
- * Errors: LI_E_NOT_FOUND there are fewer messages. Threads: any, while nobody deletes it. Since 0.2. */
+ * Errors: LI_E_NOT_FOUND there are fewer messages. Threads: any, while nobody deletes it. */
 typedef struct li_local_fifo_message {
     size_t size;
     li_id id;
@@ -331,23 +330,23 @@ LI_API li_status li_local_fifo_peek(li_local_fifo *queue, size_t index, li_local
 /* Send a message as li_local_fifo_send does, with the members group, body, duplicate and attributes. The others are not
  * read. Superseded: call li_local_queue_send_message instead.
  *   id  out, may be NULL: the message ID; a duplicate gets an ID that no message has
- * Errors: as li_local_fifo_send; LI_E_VALIDATION more than 10 attributes, too. Threads: any. Since 0.2. */
+ * Errors: as li_local_fifo_send; LI_E_VALIDATION more than 10 attributes, too. Threads: any. */
 LI_API li_status li_local_fifo_put(li_local_fifo *queue, const li_local_fifo_message *message, li_id *id);
 
 /* List all FIFO queues, newest first, and return their number. each may call the engine.
- * Superseded: call li_local_queue_list instead, which lists standard queues too. Threads: any. Since 0.2. */
+ * Superseded: call li_local_queue_list instead, which lists standard queues too. Threads: any. */
 LI_API size_t li_local_fifo_each(li_engine *engine, void (*each)(void *user, li_local_fifo *queue, const char *name),
                                  void *user);
 
 /* The number of messages, including those in flight. Superseded: call li_local_queue_count instead.
- * Threads: any. Since 0.2. */
+ * Threads: any. */
 LI_API uint64_t li_local_fifo_count(li_local_fifo *queue);
 
-/* The queue's delay. Superseded: call li_local_queue_get_delay_ms instead. Threads: any. Since 0.2. */
+/* The queue's delay. Superseded: call li_local_queue_get_delay_ms instead. Threads: any. */
 LI_API uint64_t li_local_fifo_get_delay_ms(const li_local_fifo *queue);
 
 /* The queue's visibility timeout. Superseded: call li_local_queue_get_visibility_timeout_ms instead.
- * Threads: any. Since 0.2. */
+ * Threads: any. */
 LI_API uint64_t li_local_fifo_get_visibility_timeout_ms(const li_local_fifo *queue);
 
 #ifdef __cplusplus

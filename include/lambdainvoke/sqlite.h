@@ -65,7 +65,7 @@ typedef struct li_sqlite_options {
     const li_io *io;             /* under FILE, FILE-wal and FILE-lock: our own calls and SQLite's, by a VFS over vfs. ops are copied;
                                     self is the file's from the call on if ops->free is given. NULL: the system's, without that VFS */
     uint64_t wait_ms;            /* how long a standby waits while another process has the file, or LI_NEVER (default: 0). A signal
-                                    handler does not end the wait. In a URI, it is wait=SECONDS or wait=forever. Since 0.7 */
+                                    handler does not end the wait. In a URI, it is wait=SECONDS or wait=forever */
 } li_sqlite_options;
 #define LI_SQLITE_OPTIONS_INIT                                                                           \
     { sizeof(li_sqlite_options), { NULL, 0 }, NULL, NULL, UINT64_C(16777216), 0u, UINT64_C(1209600000), \
@@ -82,7 +82,7 @@ LI_API li_status li_sqlite_options_init(li_sqlite_options *options, size_t size)
  *         a new name that begins or ends with a blank. The file is not changed then, and never replaced. The engine's open adds
  *         LI_E_CLOCK: written under a virtual clock, and this one is real, or the other way round. While `lambdainvoke jobs` or
  *         `lambdainvoke failed` has the file open, the call waits for up to a minute before it returns LI_E_BUSY.
- * Threads: any. Spec: REL-4, REL-20..32, REL-102. Since 0.1. */
+ * Threads: any. Spec: REL-4, REL-20..32, REL-102. */
 LI_API li_status li_sqlite_open(const li_sqlite_options *options, li_queue *queue, li_store *store, li_error *err);
 
 /* Turn each row that any process commits to the table lambdainvoke_outbox of another SQLite database into exactly one event, and delete the
@@ -95,7 +95,7 @@ LI_API li_status li_sqlite_open(const li_sqlite_options *options, li_queue *queu
  *   path    the application's database, which must exist; copied; path_len may be LI_Z
  * Errors: LI_E_NOT_FOUND; LI_E_NOTSUP another queue, or a virtual clock; LI_E_CONFLICT the engine has an outbox; LI_E_INVALID path is the
  *         queue's file, or the table lacks a column; LI_E_CORRUPT not a database; LI_E_DENIED, LI_E_IO, LI_E_NOMEM.
- * Threads: any. Since 0.5. */
+ * Threads: any. */
 LI_API li_status li_sqlite_outbox_attach(li_engine *engine, const char *path, size_t path_len, li_error *err);
 
 /* Let `lambdainvoke jobs FILE` and `lambdainvoke failed` see and repair the jobs while this program runs. They connect to the Unix socket
@@ -110,7 +110,7 @@ LI_API li_status li_sqlite_outbox_attach(li_engine *engine, const char *path, si
  *           succeeds. So does a second call
  * Errors: LI_E_NOTSUP another queue, a virtual clock, Windows or WebAssembly; LI_E_CONFLICT FILE-control is not a socket; LI_E_DENIED,
  *         LI_E_IO, LI_E_NOMEM. On systems other than Linux, the call fails if the socket's absolute path has more than about 100 bytes.
- * Threads: any. Since 0.6. */
+ * Threads: any. */
 LI_API li_status li_sqlite_control_listen(li_engine *engine, li_error *err);
 
 /* What an inspection found. */
@@ -133,19 +133,19 @@ LI_API li_status li_sqlite_report_init(li_sqlite_report *report, size_t size);
  *   path     borrowed; path_len may be LI_Z      report  out, also on LI_E_CORRUPT as far as it came
  *   say      called with each finding, a line of text without its end; may be NULL
  * Errors: LI_E_NOT_FOUND; LI_E_CORRUPT something is damaged (say has said what); LI_E_NOTSUP newer; LI_E_IO, LI_E_NOMEM.
- * Threads: any; also while another process has the file open. Spec: REL-22, REL-23. Since 0.1. */
+ * Threads: any; also while another process has the file open. Spec: REL-22, REL-23. */
 LI_API li_status li_sqlite_check(const char *path, size_t path_len, li_sqlite_report *report,
                                  void (*say)(void *user, const char *line), void *user, li_error *err);
 
 /* Read out what can be read, as JSON lines: {"event":{…}} with the payload as text, or as base64 when it is not UTF-8, and
  * {"setting":{…}}. Damaged rows are left out and counted.
  *   write  called with pieces of the text; other than LI_OK ends the export with that status
- * Errors: as li_sqlite_check; LI_E_CORRUPT when something was left out, after all the rest. Threads: any. Since 0.1. */
+ * Errors: as li_sqlite_check; LI_E_CORRUPT when something was left out, after all the rest. Threads: any. */
 LI_API li_status li_sqlite_export(const char *path, size_t path_len, li_sqlite_report *report,
                                   li_status (*write)(void *user, const char *text, size_t text_len), void *user, li_error *err);
 
 /* Copy a file, consistent as of one moment, also while it is open elsewhere. to must not exist.
- * Errors: as li_sqlite_check; LI_E_CONFLICT to exists; LI_E_NOSPC. A half copy is removed. Threads: any. Since 0.1. */
+ * Errors: as li_sqlite_check; LI_E_CONFLICT to exists; LI_E_NOSPC. A half copy is removed. Threads: any. */
 LI_API li_status li_sqlite_backup(const char *path, size_t path_len, const char *to, size_t to_len, li_error *err);
 
 /* The part, for li_part_open: "sqlite:FILE[?sync=full|interval|none&quota=BYTES&cache=BYTES&wait=SECONDS]". */

@@ -57,15 +57,15 @@ enum { LI_APPLY_RECREATE = 1 };
  * write to a table or a bucket, with POST /_lambdainvoke/tables/NAME/records and POST /_lambdainvoke/occur/s3. */
 enum { LI_APPLY_LOCAL_EVENTS = 2 };
 /* A flag of li_apply_options: the engine has no other stack. A trigger that any template has created is then removed if
- * these templates do not have it, even if the stack was not saved with it. Since 0.4. */
+ * these templates do not have it, even if the stack was not saved with it. */
 enum { LI_APPLY_ONLY_STACK = 4 };
 /* Flags of li_apply_options. By default, a trigger, an event source mapping or a destination that lacks a permission on
  * AWS is a warning that contains "would fail on AWS", and works here. With LI_APPLY_ENFORCE_PERMISSIONS it does not
  * work, and an SDK call that a function's role does not allow fails with the service's error. With
- * LI_APPLY_NO_PERMISSIONS, which takes precedence, neither permissions nor CORS are checked. Since 0.5. */
+ * LI_APPLY_NO_PERMISSIONS, which takes precedence, neither permissions nor CORS are checked. */
 enum { LI_APPLY_ENFORCE_PERMISSIONS = 8, LI_APPLY_NO_PERMISSIONS = 16 };
 /* A flag of li_apply_options: like LI_APPLY_ENFORCE_PERMISSIONS, but an SDK call also fails if the templates do not show
- * whether AWS would allow it. Since 0.6. */
+ * whether AWS would allow it. */
 enum { LI_APPLY_ENFORCE_ALL_PERMISSIONS = 32 };
 
 typedef struct li_apply_options {
@@ -97,11 +97,10 @@ typedef struct li_apply_options {
      * warning. */
     int32_t (*has_layer)(void *user, const char *arn);
     /* The HOST:PORT that serves /@connections over HTTPS. In a function's environment variables, it replaces the host of
-     * a WebSocket API that follows wss:// or no scheme. NULL: wss:// leads to the API's URL. Since 0.4. */
+     * a WebSocket API that follows wss:// or no scheme. NULL: wss:// leads to the API's URL. */
     const char *connections_host;
     /* Stores the stack with li_stack_save, before new resources are created. With a persistent store, this lets the
-     * apply after a crash delete them again. An error stops the apply. Save the stack after the apply as well.
-     * Since 0.4. */
+     * apply after a crash delete them again. An error stops the apply. Save the stack after the apply as well. */
     li_status (*save)(void *user, const li_stack *stack, li_error *err);
 } li_apply_options;
 #define LI_APPLY_OPTIONS_INIT { sizeof(li_apply_options), NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, 0u, 0u, NULL, NULL, NULL }
@@ -110,9 +109,9 @@ LI_API li_status li_apply_options_init(li_apply_options *options, size_t size);
 /* Create a stack. The engine needs li_services_add, and li_durable_add for durable functions.
  *   engine, api  borrowed for as long as templates are applied
  *   saved        what li_stack_save wrote in a previous run with the same persistent store; NULL for an empty stack
- * Errors: LI_E_INVALID an argument is NULL; LI_E_JSON saved is damaged; LI_E_NOMEM. Threads: any. Since 0.3. */
+ * Errors: LI_E_INVALID an argument is NULL; LI_E_JSON saved is damaged; LI_E_NOMEM. Threads: any. */
 LI_API li_status li_stack_new(li_engine *engine, li_api *api, const char *saved, li_stack **stack, li_error *err);
-/* Free a stack, after its engine has stopped. Its resources are not deleted. NULL is fine. Since 0.3. */
+/* Free a stack, after its engine has stopped. Its resources are not deleted. NULL is fine. */
 LI_API void li_stack_free(li_stack *stack);
 
 /* Make the engine match these templates, also where the stack's resources were changed or deleted by other means.
@@ -125,28 +124,27 @@ LI_API void li_stack_free(li_stack *stack);
  *   templates  n results of li_template_read without errors; borrowed for the call
  *   options    may be NULL
  * Errors: LI_E_INVALID resources failed; each was reported, and err has the first; LI_E_NOMEM.
- * Threads: one at a time for each stack, and not inside a handler. Since 0.3. */
+ * Threads: one at a time for each stack, and not inside a handler. */
 LI_API li_status li_template_apply(li_stack *stack, const li_template *const *templates, size_t n,
                                    const li_apply_options *options, li_error *err);
 
 /* Return 1 if the last apply left work undone because the endpoint of another service was down. Apply the templates
- * again later. Since 0.3. */
+ * again later. */
 LI_API int32_t li_stack_is_pending(const li_stack *stack);
 
 /* Call each() for every resource, oldest first, and then for every output.
- * Errors: LI_E_NOMEM. Threads: not during li_template_apply. Since 0.3. */
+ * Errors: LI_E_NOMEM. Threads: not during li_template_apply. */
 LI_API li_status li_stack_each(const li_stack *stack, void (*each)(void *user, const li_stack_resource *resource),
                                void *user);
 
 /* Write the state of a stack as JSON, for li_stack_new. It includes the functions' environment variables.
- * Errors: those of the writer; LI_E_NOMEM. Threads: during li_template_apply, only in its callback `save`. Since 0.3. */
+ * Errors: those of the writer; LI_E_NOMEM. Threads: during li_template_apply, only in its callback `save`. */
 LI_API li_status li_stack_save(const li_stack *stack, const li_writer *to);
 
 /* Replace the state of a stack with a saved one. Use it if another engine with the same store may have applied the
  * templates meanwhile, and hold li_settings_lock from here until the stack is saved again.
  *   saved  what li_stack_save wrote; NULL for an empty stack
- * Errors: LI_E_JSON saved is damaged; LI_E_NOMEM. The stack is unchanged then. Threads: not during li_template_apply.
- *         Since 0.3. */
+ * Errors: LI_E_JSON saved is damaged; LI_E_NOMEM. The stack is unchanged then. Threads: not during li_template_apply. */
 LI_API li_status li_stack_load(li_stack *stack, const char *saved, li_error *err);
 
 #ifdef __cplusplus

@@ -197,18 +197,18 @@ typedef struct li_error {
 #define LI_ERROR_INIT { sizeof(li_error), 0, 0, 0u, 0u, 0u, { 0 }, { 0 } }
 
 /* The text of a status, of a detail, and the name of a status ("LI_E_FULL"). Never NULL; static.
- * Threads: any; pure. Since 0.1. */
+ * Threads: any; pure. */
 LI_API const char *li_strerror(li_status status);
 LI_API const char *li_status_name(li_status status);
 LI_API const char *li_detail_text(int32_t detail);
 
 /* 1 when the same call may succeed later without a change by the caller (throttled, full, busy, no space, no
  * memory), else 0.
- * Threads: any; pure. Since 0.1. */
+ * Threads: any; pure. */
 LI_API int32_t li_status_is_retryable(li_status status);
 
 /* For bindings that cannot use the INIT macro: make *error empty, of the given size.
- * Errors: LI_E_INVALID the size is impossible. Threads: any; pure. Since 0.1. */
+ * Errors: LI_E_INVALID the size is impossible. Threads: any; pure. */
 LI_API li_status li_error_init(li_error *error, size_t size);
 
 #ifdef __cplusplus

@@ -88,7 +88,7 @@ typedef struct li_store_ops {
      * local queues are in memory only. */
     li_status (*submit)(void *self, const li_store_change *changes, size_t n, li_store_done done, void *user);
 
-    /* A store that several engines share has all of the next three methods; otherwise they are NULL. Since 0.3.
+    /* A store that several engines share has all of the next three methods; otherwise they are NULL.
      *
      * changes calls apply once, with the current state of each row of settings that other engines have changed since the last successful call, or
      * since open. The list may also contain rows that have not changed. apply may call get and each. If apply fails, its status is returned, and
@@ -101,7 +101,7 @@ typedef struct li_store_ops {
     void (*unlock)(void *self);
 
     /* The next two methods are an index of the table "failed", whose keys are request IDs. Each value begins with {"function":"NAME", and has
-     * the integer member failedMs. An error goes to the caller. NULL: the engine reads the whole table instead. Since 0.6.
+     * the integer member failedMs. An error goes to the caller. NULL: the engine reads the whole table instead.
      *
      * count_failed calls each once for each function that has rows. each must not call the store. */
     li_status (*count_failed)(void *self, void (*each)(void *user, li_slice function, uint64_t n), void *user);
@@ -119,12 +119,12 @@ typedef struct li_store {
 /* A store in memory: rows sorted by key. What it holds ends with it.
  *   allocator  borrowed for the store's life; NULL: malloc
  *   store      out: give it to li_engine_options.store, whose engine then frees it
- * Errors: LI_E_NOMEM. Threads: any. Since 0.1. */
+ * Errors: LI_E_NOMEM. Threads: any. */
 LI_API li_status li_store_memory_new(const li_allocator *allocator, li_store *store);
 
 /* ---- engines that share a store */
 
-/* Returns 1 if other engines can change the settings in this engine's store. Threads: any. Since 0.3. */
+/* Returns 1 if other engines can change the settings in this engine's store. Threads: any. */
 LI_API int32_t li_settings_is_shared(const li_engine *engine);
 
 /* Apply the changes that other engines have made to a shared store. Only the changed functions, versions, aliases, triggers, mappings, queues and
@@ -132,14 +132,14 @@ LI_API int32_t li_settings_is_shared(const li_engine *engine);
  * itself, except for a second after each call. Otherwise call it regularly. Also call it before you read settings that must be current.
  * After the first call, a change fails with LI_E_CONFLICT instead of overwriting one that this engine has not seen. If the store
  * is not shared, it does nothing.
- * Errors: LI_E_IO the store cannot be reached; LI_E_NOMEM. Threads: any; it waits for the store. Since 0.3. */
+ * Errors: LI_E_IO the store cannot be reached; LI_E_NOMEM. Threads: any; it waits for the store. */
 LI_API li_status li_settings_refresh(li_engine *engine, li_error *err);
 
 /* Take the lock that all engines of a shared store use for changes, and then refresh. Until li_settings_unlock, the calling thread sees the latest
  * settings, and no other holder of the lock changes them. A thread may take the lock again while it holds it. If the engine is frozen or cut off,
  * the lock expires, and the thread's remaining changes fail with LI_E_IO. If the store is not shared, both functions do nothing.
  * Errors: LI_E_TIMEOUT other engines held the lock for too long; those of li_settings_refresh. After an error the lock is not held.
- * Threads: any; the thread that locks must unlock. Since 0.3. */
+ * Threads: any; the thread that locks must unlock. */
 LI_API li_status li_settings_lock(li_engine *engine, li_error *err);
 LI_API void li_settings_unlock(li_engine *engine);
 
@@ -151,13 +151,13 @@ typedef li_status (*li_settings_changed)(void *user, const li_store_change *row)
  * then calls it for each row that another engine changes, after the engine has applied its own tables. The calls never overlap. Rows that this
  * engine writes are not reported.
  *   table  one of the engine's tables, "config", or a table of your own whose name begins with "shared-"; it must stay valid while it is watched
- * Errors: LI_E_INVALID an argument is NULL; those of the store and of changed. Threads: any, but not inside changed. Since 0.3. */
+ * Errors: LI_E_INVALID an argument is NULL; those of the store and of changed. Threads: any, but not inside changed. */
 LI_API li_status li_settings_watch(li_engine *engine, const char *table, li_settings_changed changed, void *user, li_error *err);
-/* End all watches that have this user. It waits for a running call of changed. Threads: any, but not inside changed. Since 0.3. */
+/* End all watches that have this user. It waits for a running call of changed. Threads: any, but not inside changed. */
 LI_API void li_settings_unwatch(li_engine *engine, const void *user);
 
 /* Write rows of your own tables to the engine's store: all of them or none.
- * Errors: those of li_store_ops.write; LI_E_CONFLICT as described at li_settings_refresh. Threads: any. Since 0.3. */
+ * Errors: those of li_store_ops.write; LI_E_CONFLICT as described at li_settings_refresh. Threads: any. */
 LI_API li_status li_settings_write(li_engine *engine, const li_store_change *changes, size_t n, li_error *err);
 
 #ifdef __cplusplus

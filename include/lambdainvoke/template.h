@@ -16,15 +16,15 @@ extern "C" {
 typedef struct li_template li_template;
 
 /* A flag of li_template_options, for a caller that can reach other services (li_apply_options.service). The calls then
- * include CreateBucket, PutParameter and CreateSecret, and dynamic references cause no warning. Since 0.3. */
+ * include CreateBucket, PutParameter and CreateSecret, and dynamic references cause no warning. */
 enum { LI_TEMPLATE_OTHER_SERVICES = 1 };
 /* A flag of li_template_options that opens all routes: it leaves out authorizers, API keys, IAM authorization, resource
  * policies and a load balancer's authentication. Without it, a route whose protection is not supported responds with
- * 501. Since 0.3. */
+ * 501. */
 enum { LI_TEMPLATE_NO_AUTHORIZERS = 2 };
 /* A flag of li_template_options, for a caller that creates the buckets in S3 or an emulator. A bucket that is named
  * after a logical ID of fewer than three characters, which S3 refuses, then gets the suffix "-bucket". Its triggers
- * also match the source events that have the short name. Since 0.5. */
+ * also match the source events that have the short name. */
 enum { LI_TEMPLATE_VALID_BUCKET_NAMES = 4 };
 
 typedef struct li_template_options {
@@ -38,7 +38,7 @@ typedef struct li_template_options {
      * valid until the next call, or until li_template_read returns. NULL: includes are skipped with a warning. */
     li_status (*include)(void *user, const char *location, li_slice *text, li_error *err);
     void *user;
-    uint32_t flags;    /* LI_TEMPLATE_*. Since 0.3 */
+    uint32_t flags;    /* LI_TEMPLATE_* */
     uint32_t reserved; /* 0 */
 } li_template_options;
 #define LI_TEMPLATE_OPTIONS_INIT { sizeof(li_template_options), NULL, NULL, NULL, NULL, 0u, NULL, NULL, 0u, 0u }
@@ -74,7 +74,7 @@ typedef struct li_template_problem {
  *   options    may be NULL
  *   out        receives the result, even after LI_E_INVALID, so that you can read its problems
  * Errors: LI_E_INVALID the template has errors, all of which are listed as problems; LI_E_TOO_LARGE the expanded
- *         template exceeds 256 MB; LI_E_NOMEM. Threads: any. Spec: TRG-166, TRG-186, TRG-192. Since 0.2. */
+ *         template exceeds 256 MB; LI_E_NOMEM. Threads: any. Spec: TRG-166, TRG-186, TRG-192. */
 LI_API li_status li_template_read(const char *text, size_t len, const li_template_options *options, li_template **out,
                                   li_error *err);
 LI_API void li_template_free(li_template *read); /* NULL is fine */

@@ -24,13 +24,13 @@ extern "C" {
  * To let a test run until nothing is pending, advance the virtual clock to li_engine_next_deadline while the count is above 0. Limit that
  * loop, because functions can trigger each other for ever.
  *   each  may be NULL; is called for each piece of work with its function ("" if it has none) and a few words, such as "asynchronous events"
- * Returns: the count. The events of one function count as one, and so do the records of one mapping. Threads: any. Since 0.3. */
+ * Returns: the count. The events of one function count as one, and so do the records of one mapping. Threads: any. */
 LI_API uint64_t li_engine_pending(li_engine *engine, void (*each)(void *user, const char *function, const char *what), void *user);
 
 /* Find out whether Lambda's recursive loop detection has dropped an invocation since the previous call. A test that runs until nothing is
  * pending should fail then, because its work has not finished. Call this once before that loop, and again after each of its steps.
  * Errors: LI_E_RECURSION it has, and err->subject is the function that was stopped last; LI_E_INVALID engine is NULL.
- * Threads: any. Since 0.4. */
+ * Threads: any. */
 LI_API li_status li_engine_check_loops(li_engine *engine, li_error *err);
 
 /* Follow a plan from now on; it replaces the one before. A plan is {"seed":n,"faults":[{"do":…},…]}; "do" is one of:
@@ -52,10 +52,10 @@ LI_API li_status li_engine_check_loops(li_engine *engine, li_error *err);
  *   json   borrowed for the call; one JSON object of at most 1 MiB
  * Errors: LI_E_INVALID not a plan: the detail is LI_DETAIL_FAULT_PLAN, err->subject the member, err->offset the byte;
  *         LI_E_NOTSUP wall_jump on a real clock; LI_E_NOMEM. The plan in force goes on unchanged.
- * Threads: any. Spec: REL-105, INV-210. Since 0.1. */
+ * Threads: any. Spec: REL-105, INV-210. */
 LI_API li_status li_faults_apply(li_engine *engine, const char *json, size_t len, li_error *err);
 
-/* No faults from now on; what the plan counted is forgotten. Threads: any. Since 0.1. */
+/* No faults from now on; what the plan counted is forgotten. Threads: any. */
 LI_API void li_faults_clear(li_engine *engine);
 
 /* What a fault of the plan in force has done. */
@@ -68,7 +68,7 @@ typedef struct li_fault_report {
     uint64_t left;           /* times that it can still fire; UINT64_MAX: without end */
 } li_fault_report;
 
-/* Each fault of the plan, in its order. each() may call the engine. Returns: how many. Threads: any. Since 0.1. */
+/* Each fault of the plan, in its order. each() may call the engine. Returns: how many. Threads: any. */
 LI_API size_t li_faults_report(li_engine *engine, void (*each)(void *user, const li_fault_report *report), void *user);
 
 /* The rules of decorators, and what they did. One of these may be shared by several decorators. */
@@ -103,7 +103,7 @@ LI_API li_status li_fault_rule_init(li_fault_rule *rule, size_t size);
 
 /* Make a set of rules, empty. It lives until it is freed and every decorator that uses it has ended.
  *   seed  of the draws for rate_ppm
- * Errors: LI_E_NOMEM, LI_E_INVALID. Threads: any, as all of these. Spec: REL-104, REL-106. Since 0.1. */
+ * Errors: LI_E_NOMEM, LI_E_INVALID. Threads: any, as all of these. Spec: REL-104, REL-106. */
 LI_API li_status li_faulty_new(uint64_t seed, li_faulty **faulty);
 LI_API void li_faulty_free(li_faulty *faulty);
 
@@ -111,20 +111,20 @@ LI_API void li_faulty_free(li_faulty *faulty);
  *   rule  borrowed for the call
  * Errors: LI_E_INVALID unknown action, rate over 1000000, method over 23 bytes, status LI_OK where one is needed,
  *         system_error negative;
- *         LI_E_FULL 32 rules; LI_E_NOTSUP unknown members. Nothing has changed then. Since 0.1. */
+ *         LI_E_FULL 32 rules; LI_E_NOTSUP unknown members. Nothing has changed then. */
 LI_API li_status li_faulty_add(li_faulty *faulty, const li_fault_rule *rule);
 
-/* Forget all rules; the counts stay. Since 0.1. */
+/* Forget all rules; the counts stay. */
 LI_API void li_faulty_clear(li_faulty *faulty);
 
-/* Calls of a method through the decorators so far (NULL: of all), and those that a rule hit. Since 0.1. */
+/* Calls of a method through the decorators so far (NULL: of all), and those that a rule hit. */
 LI_API uint64_t li_faulty_calls(li_faulty *faulty, const char *method);
 LI_API uint64_t li_faulty_fired(li_faulty *faulty, const char *method);
 
-/* Call what LI_FAULTY_HOLD has held back, oldest first. Returns: how many. Since 0.1. */
+/* Call what LI_FAULTY_HOLD has held back, oldest first. Returns: how many. */
 LI_API size_t li_faulty_let_go(li_faulty *faulty);
 
-/* Blocks and bytes that faulty allocators have given out and not got back. Since 0.1. */
+/* Blocks and bytes that faulty allocators have given out and not got back. */
 LI_API uint64_t li_faulty_blocks(li_faulty *faulty);
 LI_API uint64_t li_faulty_bytes(li_faulty *faulty);
 
@@ -136,7 +136,7 @@ LI_API uint64_t li_faulty_bytes(li_faulty *faulty);
  * Methods that rules can name: alloc, realloc; open, lane, put, take, ack, delay, resolve, extend, count, list, get, replace; put;
  * wall_ms, wait; next;
  * sample; init, run; open, close, pread, pwrite, fdatasync, truncate, lock, rename, unlink, make_directory, sync_directory.
- * Errors: LI_E_INVALID, LI_E_NOMEM; LI_E_NOTSUP a virtual clock: li_clock_set_wall makes that jump. Since 0.1. */
+ * Errors: LI_E_INVALID, LI_E_NOMEM; LI_E_NOTSUP a virtual clock: li_clock_set_wall makes that jump. */
 LI_API li_status li_faulty_allocator(li_faulty *faulty, const li_allocator *inner, li_allocator *out);
 LI_API li_status li_faulty_clock(li_faulty *faulty, li_clock *inner, li_clock **out);
 LI_API li_status li_faulty_queue(li_faulty *faulty, const li_queue *inner, li_queue *out);

@@ -23,13 +23,13 @@ extern "C" {
 enum { LI_TRIGGER_BY_FORM = 1 };
 
 /* A flag for li_trigger_put: the program makes this call at each start, so li_engine_prune removes the trigger in a run that has not.
- * A put at run time, after the engine's first start, step, li_next or prune, is no declaration, and its trigger stays. Since 0.8. */
+ * A put at run time, after the engine's first start, step, li_next or prune, is no declaration, and its trigger stays. */
 enum { LI_TRIGGER_DECLARED = 2 };
 
 typedef struct li_trigger_spec {
     size_t size;
     li_slice kind;          /* "s3", "sns", "alb", "custom", …: li_trigger_kind_each lists them */
-    li_slice function;      /* a name or ARN, with an optional qualifier (INV-120). Since 0.3, it may be empty if the options
+    li_slice function;      /* a name or ARN, with an optional qualifier (INV-120). It may be empty if the options
                              * make the service handle the event itself, such as by sending it to a queue */
     li_slice id;            /* 1..100 of [a-zA-Z0-9-_]; {NULL, 0}: li_trigger_add generates an ID */
     li_slice options;       /* JSON object; lambdainvoke-triggers(7) has the members of each kind */
@@ -37,7 +37,7 @@ typedef struct li_trigger_spec {
     uint32_t flags;         /* 0, LI_TRIGGER_BY_FORM for li_trigger_add, or LI_TRIGGER_DECLARED for li_trigger_put */
     li_slice unique_key;    /* of the events of a "schedule" (event.h). A run is skipped, with a warning, while an event of the
                              * function with this key waits, runs or retries. A declaration with another key than the
-                             * stored one counts as changed. {NULL, 0}: none. Since 0.9 */
+                             * stored one counts as changed. {NULL, 0}: none */
 } li_trigger_spec;
 #define LI_TRIGGER_SPEC_INIT \
     { sizeof(li_trigger_spec), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0, 0u, { NULL, 0 } }
@@ -50,7 +50,7 @@ LI_API li_status li_trigger_spec_init(li_trigger_spec *spec, size_t size);
  *         LI_E_TOO_LARGE the resource policy would be too large (LI_TRIGGER_BY_FORM); LI_E_NOTSUP unknown flags; LI_E_DENIED the setting
  *         policy.enforce is 1, the service checks its permission in advance, and the function's resource policy does not grant it;
  *         LI_E_FULL; LI_E_NOMEM; errors of the store. After an error, nothing was created.
- * Threads: any. Spec: TRG-1, 2, 4, 20, 22, 27..33, 149..152, 194, 195, 199..204, 212. Since 0.1. */
+ * Threads: any. Spec: TRG-1, 2, 4, 20, 22, 27..33, 149..152, 194, 195, 199..204, 212. */
 LI_API li_status li_trigger_add(li_engine *engine, const li_trigger_spec *spec, li_trigger **trigger, li_error *err);
 
 /* Create or update a trigger so that it matches spec. A program calls this at each start. If no trigger has the ID, one is created. If spec
@@ -60,17 +60,17 @@ LI_API li_status li_trigger_add(li_engine *engine, const li_trigger_spec *spec, 
  *   spec     its id is required, and its flags must be 0 or LI_TRIGGER_DECLARED
  *   trigger  receives a handle that is valid until the trigger is removed or changed; may be NULL
  * Errors: those of li_trigger_add, except that an existing ID is allowed; LI_E_INVALID the ID is missing. After an error, nothing has changed.
- * Threads: any. Spec: TRG-1, TRG-163, REL-20. Since 0.2. */
+ * Threads: any. Spec: TRG-1, TRG-163, REL-20. */
 LI_API li_status li_trigger_put(li_engine *engine, const li_trigger_spec *spec, li_trigger **trigger, li_error *err);
 
 /* Change the options, the function or the key of the trigger spec->id; members of spec that are {NULL, 0} stay. Its id, age and
  * counts stay, and whether it is enabled. The kind cannot change, and flags are 0.
  * Errors: LI_E_NOT_FOUND trigger or function; LI_E_INVALID, LI_E_NOTSUP as li_trigger_add; LI_E_NOMEM. The trigger is as before then.
- * Threads: any. Spec: TRG-163. Since 0.1. */
+ * Threads: any. Spec: TRG-163. */
 LI_API li_status li_trigger_update(li_engine *engine, const li_trigger_spec *spec, li_error *err);
 
 /* Remove, enable, disable: new deliveries stop at once, queued ones still run (TRG-9).
- * Errors: LI_E_NOT_FOUND; what the store says: nothing has changed. Threads: any. Since 0.1. */
+ * Errors: LI_E_NOT_FOUND; what the store says: nothing has changed. Threads: any. */
 LI_API li_status li_trigger_remove(li_engine *engine, const char *id, size_t id_len, li_error *err);
 LI_API li_status li_trigger_set_enabled(li_engine *engine, const char *id, size_t id_len, int32_t is_enabled,
                                         li_error *err);
@@ -95,14 +95,14 @@ typedef struct li_trigger_info {
     uint64_t last_ms;          /* when; 0: there was none. Neither outlives the engine */
 } li_trigger_info;
 
-/* The trigger's id, by which the other functions know it; valid as long as the trigger. Threads: any. Since 0.1. */
+/* The trigger's id, by which the other functions know it; valid as long as the trigger. Threads: any. */
 LI_API const char *li_trigger_get_id(const li_trigger *trigger);
-/* One trigger: each() is called with it. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.1. */
+/* One trigger: each() is called with it. Errors: LI_E_NOT_FOUND. Threads: any. */
 LI_API li_status li_trigger_get(li_engine *engine, const char *id, size_t id_len,
                                 void (*each)(void *user, const li_trigger_info *info), void *user, li_error *err);
 /* Triggers of a function (name NULL: all) in order of creation, then id (TRG-11); li_mapping_each has its mappings, whose
  * created_ms says where they belong. each() may call the engine except to remove triggers. Returns how many.
- * Threads: any. Since 0.1. */
+ * Threads: any. */
 LI_API size_t li_trigger_each(li_engine *engine, const char *function, size_t function_len,
                               void (*each)(void *user, const li_trigger_info *info), void *user);
 
@@ -110,7 +110,7 @@ LI_API size_t li_trigger_each(li_engine *engine, const char *function, size_t fu
  * balancer (loadBalancer). Others are not asked, however many there are.
  *   place   the name, borrowed for the call; place_len may be LI_Z
  *   each    as with li_trigger_each
- * Returns how many; 0 also when there is no memory. Threads: any. Spec: TRG-86, TRG-107. Since 0.1. */
+ * Returns how many; 0 also when there is no memory. Threads: any. Spec: TRG-86, TRG-107. */
 LI_API size_t li_trigger_each_at(li_engine *engine, const char *place, size_t place_len,
                                  void (*each)(void *user, const li_trigger_info *info), void *user);
 
@@ -122,7 +122,7 @@ LI_API size_t li_trigger_each_at(li_engine *engine, const char *place, size_t pl
  *               the event that a function gets. s3 also accepts the notifications and test events of S3-compatible servers
  *   n_matched   receives the number of triggers that matched; may be NULL
  * Errors: LI_E_INVALID the kind or the source event is invalid, and nothing was delivered; LI_E_FULL limits.deliveries events await a retry.
- * Threads: any, also inside a handler. Spec: TRG-5, TRG-7. Since 0.1. */
+ * Threads: any, also inside a handler. Spec: TRG-5, TRG-7. */
 LI_API li_status li_trigger_occur(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence,
                                   size_t occurrence_len, uint64_t *n_matched, li_error *err);
 
@@ -144,9 +144,9 @@ typedef struct li_trigger_answer {
     li_id request_id;          /* of the first one; all zero when nothing was invoked */
     int32_t status;            /* as HTTP has it; 202: accepted, asynchronous */
     int32_t function_error;    /* LI_FUNCTION_ERROR_* of the answer */
-    li_status refusal;         /* of li_trigger_publish: LI_OK, or why an event was not stored. Since 0.3 */
+    li_status refusal;         /* of li_trigger_publish: LI_OK, or why an event was not stored */
     uint32_t reserved;
-    const char *function;      /* NAME or NAME:QUALIFIER whose response the service waited for; NULL: none. Since 0.4 */
+    const char *function;      /* NAME or NAME:QUALIFIER whose response the service waited for; NULL: none */
 } li_trigger_answer;
 
 /* Called once; everything is borrowed for the call. From any thread, perhaps before the call that asked returns. */
@@ -157,7 +157,7 @@ typedef void (*li_trigger_answered)(void *user, const li_trigger_answer *answer)
  * CloudFormation custom resource (kind "cfn") without its own responseURL, it happens when the operation ends. The verdict is then
  * "SUCCESS" or "FAILED" with the response as the body, or "timeout", "invalid", "refused" or "nobody".
  * Errors: as li_trigger_occur, and LI_E_NOMEM: done is not called.
- * Threads: any, also inside a handler. Spec: TRG-8, 90, 91, 99, 100, 110, 111, 117, 123, 205. Since 0.1. */
+ * Threads: any, also inside a handler. Spec: TRG-8, 90, 91, 99, 100, 110, 111, 117, 123, 205. */
 LI_API li_status li_trigger_occur_begin(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence,
                                         size_t occurrence_len, li_trigger_answered done, void *user, li_error *err);
 
@@ -168,7 +168,7 @@ LI_API li_status li_trigger_occur_begin(li_engine *engine, const char *kind, siz
  * a retry can deliver duplicates to them. For a PutEvents request, the body has ErrorCode "ThrottlingException" or "InternalFailure" for
  * each such entry. Permanent errors, such as a missing function, go to the trigger's dead-letter queue as usual.
  * A process that only sends to PostgreSQL first reads the changed triggers, at most every 100 ms, and waits for that.
- * Errors: as li_trigger_occur_begin. Threads: any, also inside a handler. Since 0.3. */
+ * Errors: as li_trigger_occur_begin. Threads: any, also inside a handler. */
 LI_API li_status li_trigger_publish(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence, size_t occurrence_len,
                                     li_trigger_answered done, void *user, li_error *err);
 
@@ -179,7 +179,7 @@ typedef void (*li_trigger_heard)(void *user, const char *kind, const char *json,
  *   heard  gets the kind and the source event as it was given, as JSON that is borrowed for the call. It runs before the deliveries, on the
  *          thread that caused the event, and must not call the engine. Schedules, and source events that were given as a struct, are not
  *          reported
- * Errors: LI_E_INVALID engine is NULL; LI_E_NOMEM. Threads: any, while no source event is being reported. Since 0.3. */
+ * Errors: LI_E_INVALID engine is NULL; LI_E_NOMEM. Threads: any, while no source event is being reported. */
 LI_API li_status li_trigger_listen(li_engine *engine, li_trigger_heard heard, void *user);
 
 /* One member of an occurrence: by name and type, instead of JSON made by hand. Kinds and their members: li_trigger_kind_form. */
@@ -236,7 +236,7 @@ static inline li_member li_member_bool(const char *name, int32_t is_true)
  *   done       may be NULL: nobody waits for the answer
  *   n_matched  out, may be NULL
  * Errors: LI_E_INVALID a member without a name, of an unknown type, or whose JSON is not valid (its name is the error's
- *         subject), and as li_trigger_occur_begin. Threads: any, also inside a handler. Spec: TRG-5, TRG-7. Since 0.1. */
+ *         subject), and as li_trigger_occur_begin. Threads: any, also inside a handler. Spec: TRG-5, TRG-7. */
 LI_API li_status li_trigger_occur_with(li_engine *engine, const char *kind, size_t kind_len, const li_member *members,
                                        size_t n_members, li_trigger_answered done, void *user, uint64_t *n_matched,
                                        li_error *err);
@@ -248,7 +248,7 @@ LI_API li_status li_trigger_occur_with(li_engine *engine, const char *kind, size
  * Errors: LI_E_NOT_FOUND nothing waits for an answer under that name: it has been answered, is too late, or never was;
  *         LI_E_INVALID the answer is not valid (the operation has failed), or the kind has no such answers; LI_E_NOMEM: it
  *         waits as before.
- * Threads: any, also inside a handler. Spec: TRG-76, TRG-78. Since 0.1. */
+ * Threads: any, also inside a handler. Spec: TRG-76, TRG-78. */
 LI_API li_status li_trigger_respond(li_engine *engine, const char *kind, size_t kind_len, const char *token, size_t token_len,
                                     const char *answer, size_t answer_len, li_error *err);
 
@@ -272,7 +272,7 @@ LI_API li_status li_s3_occurrence_init(li_s3_occurrence *occurrence, size_t size
  *   occurrence  borrowed for the call
  *   n_matched   receives the number of triggers that matched; may be NULL
  * Errors: LI_E_INVALID the bucket, the key or the event name is invalid; LI_E_FULL as li_trigger_occur; LI_E_NOMEM. Nothing was delivered then.
- * Threads: any, also inside a handler. Since 0.1. */
+ * Threads: any, also inside a handler. */
 LI_API li_status li_s3_occur(li_engine *engine, const li_s3_occurrence *occurrence, uint64_t *n_matched, li_error *err);
 
 enum { LI_TRIGGER_POLLED = 1,    /* flags: an event source mapping, no trigger */
@@ -295,12 +295,12 @@ typedef struct li_trigger_kind_info {
 
 typedef void (*li_trigger_kind_seen)(void *user, const li_trigger_kind_info *info);
 
-/* All kinds of an engine, in the order of their names. Threads: any. Spec: TRG-22. Since 0.1. */
+/* All kinds of an engine, in the order of their names. Threads: any. Spec: TRG-22. */
 LI_API void li_trigger_kind_each(li_engine *engine, li_trigger_kind_seen each, void *user);
 
 /* Superseded: call li_services_add instead, which is the same as li_trigger_kinds_add(engine, li_services_kinds(), err). Stored
  * triggers of these kinds are there from then on. A second time does nothing.
- * Errors: LI_E_NOMEM. Threads: any. Since 0.1. */
+ * Errors: LI_E_NOMEM. Threads: any. */
 typedef struct li_trigger_kinds li_trigger_kinds;
 LI_API li_status li_trigger_kinds_add(li_engine *engine, const li_trigger_kinds *kinds, li_error *err);
 
@@ -311,7 +311,7 @@ typedef void (*li_form_write)(void *user, const char *data, size_t len);
  * from which options are checked and from which a page or a command line draws itself.
  *   kind  NULL: an array of all
  * Errors: LI_E_INVALID no such kind; LI_E_NOMEM: write is not called.
- * Threads: any. Spec: TRG-193, 195, 196. Since 0.1. */
+ * Threads: any. Spec: TRG-193, 195, 196. */
 LI_API li_status li_trigger_kind_form(li_engine *engine, const char *kind, size_t kind_len,
                                       li_form_write write, void *user, li_error *err);
 

@@ -64,14 +64,14 @@ typedef struct li_trigger li_trigger;
 typedef struct li_mapping li_mapping;
 
 /* The version of the library that runs, which can differ from LI_VERSION_TEXT of the headers.
- * Returns: static text. Threads: any. Since 0.1. */
+ * Returns: static text. Threads: any. */
 LI_API const char *li_version(void);
 LI_API int32_t li_version_number(void);
 
 /* Write an id as UUID text, or read one.
  *   id     borrowed        text   36 characters (and, written, a NUL)
  * Errors:  LI_E_INVALID the text is not a UUID; *id is untouched.
- * Threads: any; pure. Since 0.1. */
+ * Threads: any; pure. */
 LI_API void li_id_format(const li_id *id, char text[LI_ID_TEXT_SIZE]);
 LI_API int32_t li_id_parse(const char *text, size_t text_len, li_id *id);
 

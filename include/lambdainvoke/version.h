@@ -23,7 +23,7 @@ typedef struct li_version_spec {
     size_t size;
     li_slice description;   /* {NULL, 0}: that of $LATEST */
     li_slice revision_id;   /* {NULL, 0}: any; else publish only if $LATEST has this revision */
-    int32_t is_latest_published; /* 1: publish to $LATEST.PUBLISHED instead of the next number; since 0.3 */
+    int32_t is_latest_published; /* 1: publish to $LATEST.PUBLISHED instead of the next number */
     uint32_t reserved;      /* 0 */
 } li_version_spec;
 #define LI_VERSION_SPEC_INIT { sizeof(li_version_spec), { NULL, 0 }, { NULL, 0 }, 0, 0u }
@@ -33,7 +33,7 @@ LI_API li_status li_version_spec_init(li_version_spec *spec, size_t size);
  *   name  name or unqualified ARN      spec  borrowed; NULL: defaults      info  out, may be NULL: the version
  * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION qualified name, description; LI_E_PRECONDITION another revision; LI_E_FULL
  *         limits.versions; LI_E_NOMEM. Nothing has changed then.
- * Threads: any, also inside a handler. Spec: INV-630, INV-632. Since 0.1. */
+ * Threads: any, also inside a handler. Spec: INV-630, INV-632. */
 LI_API li_status li_version_publish(li_engine *engine, const char *name, size_t name_len, const li_version_spec *spec,
                                     li_function_info *info, li_error *err);
 
@@ -42,7 +42,7 @@ LI_API li_status li_version_publish(li_engine *engine, const char *name, size_t 
  * there (any more) is LI_OK.
  * Errors: LI_E_NOT_FOUND function; LI_E_VALIDATION neither a number nor $LATEST.PUBLISHED;
  *         LI_E_CONFLICT an alias uses it (err->subject names it).
- * Threads: any. Since 0.1. */
+ * Threads: any. */
 LI_API li_status li_version_remove(li_engine *engine, const char *name, size_t name_len, const char *version,
                                    size_t version_len, li_error *err);
 
@@ -50,7 +50,7 @@ LI_API li_status li_version_remove(li_engine *engine, const char *name, size_t n
 
 /* List $LATEST, the versions in order of number, and $LATEST.PUBLISHED, at most max of them. To get the next page, pass the last number.
  *   after  0: from $LATEST on; LI_AFTER_LATEST: from the first number on; else from the number behind that one
- * each() may call the engine. Errors: LI_E_NOT_FOUND. Threads: any. Since 0.1. */
+ * each() may call the engine. Errors: LI_E_NOT_FOUND. Threads: any. */
 LI_API li_status li_version_each(li_engine *engine, const char *name, size_t name_len, uint64_t after, size_t max,
                                  void (*each)(void *user, const li_function_info *info), void *user, li_error *err);
 
@@ -87,7 +87,7 @@ typedef struct li_alias_info {
  *         LI_E_NOMEM. Nothing has changed then.
  * With an alias go its event config and its permissions: one of the same name that is made later has none. Waiting events end
  * as those of a removed function do, by the config that it had, unless it is made again before.
- * Threads: any. Spec: INV-130, INV-633..636. Since 0.1. */
+ * Threads: any. Spec: INV-130, INV-633..636. */
 LI_API li_status li_alias_create(li_engine *engine, const char *name, size_t name_len, const li_alias_spec *spec,
                                  li_alias_info *info, li_error *err);
 LI_API li_status li_alias_update(li_engine *engine, const char *name, size_t name_len, const li_alias_spec *spec,
@@ -121,7 +121,7 @@ typedef struct li_provisioned_info {
  * Errors: LI_E_NOT_FOUND function or qualifier (put), or no config (get; detail PROVISIONED_MISSING); LI_E_INVALID $LATEST, or
  *         more than the reservation or the account leaves (detail); LI_E_CONFLICT the version is provisioned by another
  *         qualifier; LI_E_VALIDATION n; LI_E_NOMEM. Nothing has changed then. Removing what is not there is LI_OK.
- * Threads: any. Spec: INV-306, INV-320..326. Since 0.1. */
+ * Threads: any. Spec: INV-306, INV-320..326. */
 LI_API li_status li_provisioned_put(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                                     size_t qualifier_len, uint64_t n, li_provisioned_info *info, li_error *err);
 LI_API li_status li_provisioned_get(li_engine *engine, const char *name, size_t name_len, const char *qualifier,

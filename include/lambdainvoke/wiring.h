@@ -23,20 +23,20 @@ extern "C" {
  *
  * A template's function keeps its settings instead. Its logical ID works as the name here. Outside a test, an ID that
  * differs from the FunctionName also creates a second function for li_invoke. A test that has loaded a template refuses
- * new names. Since 0.7. */
+ * new names. */
 LI_API li_status li_function_add(li_engine *engine, const char *name, li_handler handler, void *user, li_error *err);
 
-/* Do the same for a handler that li_batch_each calls with each record of a batch. Since 0.7. */
+/* Do the same for a handler that li_batch_each calls with each record of a batch. */
 LI_API li_status li_function_add_records(li_engine *engine, const char *name, li_record_handler handler, void *user,
                                          li_error *err);
 
 /* Do the same with a spec, whose timeout is 3 seconds unless you set it, also in a job queue. A template's function takes
- * only its handler, init, fini, user and release. Since 0.7. */
+ * only its handler, init, fini, user and release. */
 LI_API li_status li_function_add_with(li_engine *engine, const li_function_spec *spec, li_error *err);
 
 /* Set an environment variable of a function's $LATEST, for li_invocation_get_variable. Do not change the function on
  * another thread meanwhile.
- * Errors: LI_E_INVALID the name is empty, has "=" or is reserved by Lambda, or a text is not UTF-8. Since 0.7. */
+ * Errors: LI_E_INVALID the name is empty, has "=" or is reserved by Lambda, or a text is not UTF-8. */
 LI_API li_status li_function_set_variable(li_engine *engine, const char *function, const char *name, const char *value,
                                           li_error *err);
 
@@ -50,7 +50,7 @@ enum {
     LI_OPTION_MAX_AGE_S = 5,
     LI_OPTION_ON_SUCCESS = 6, /* takes a target */
     LI_OPTION_ON_FAILURE = 7, /* takes a target */
-    LI_OPTION_BACKOFF_MS = 8, /* as in li_event_config, like the next two. It removes the cap. Since 0.9 */
+    LI_OPTION_BACKOFF_MS = 8, /* as in li_event_config, like the next two. It removes the cap */
     LI_OPTION_JITTER_PERCENT = 9,
     LI_OPTION_BACKOFF_MAX_MS = 10 /* the cap; set it after LI_OPTION_BACKOFF_MS */
 };
@@ -59,33 +59,30 @@ enum {
  *   number  the value; 0 for an option that takes a target
  *   target  an ARN, a registered destination, or the name of a local queue, topic or function. A dead-letter target
  *           cannot be a function. NULL for the other options
- * Errors: LI_E_VALIDATION the number is out of range, or the name is that of no resource or of several.
- * Since 0.8. */
+ * Errors: LI_E_VALIDATION the number is out of range, or the name is that of no resource or of several. */
 LI_API li_status li_function_set_option(li_engine *engine, const char *function, int32_t option, int64_t number,
                                         const char *target, li_error *err);
 
 /* Replace a function's whole event invoke config. This removes the retries, maximum age, backoff and destinations that
  * were set before and that config does not have. To change one of them, call li_function_set_option.
- * Unlike li_event_config_put, this is a declaration. Since 0.8. */
+ * Unlike li_event_config_put, this is a declaration. */
 LI_API li_status li_function_configure(li_engine *engine, const char *function, const li_event_config *config,
                                        li_error *err);
 
 /* Create a local queue, which is a FIFO queue if its name ends in ".fifo".
  *   dead_letters  the queue to which a message moves after max_receives receives. It is created if it does not exist.
- *                 NULL: none, and max_receives must be 0
- * Since 0.7. */
+ *                 NULL: none, and max_receives must be 0 */
 LI_API li_status li_local_queue_add(li_engine *engine, const char *name, const char *dead_letters,
                                     uint64_t max_receives, li_error *err);
 
-/* Do the same with all options of a queue. Since 0.7. */
+/* Do the same with all options of a queue. */
 LI_API li_status li_local_queue_add_with(li_engine *engine, const li_local_queue_options *options, li_error *err);
 
 /* Create an event source mapping. A stream may also be a Kafka topic or a table, and is read from its oldest record
  * unless the spec has a position.
  *   source  the name of a local queue or stream, or any ARN
  *   spec    the other settings; a batch_size of 0 is 10 for a queue and 100 for a stream. NULL: those sizes, and
- *           LI_MAPPING_REPORT_IF_PRESENT
- * Since 0.7. */
+ *           LI_MAPPING_REPORT_IF_PRESENT */
 LI_API li_status li_function_on_queue(li_engine *engine, const char *function, const char *source,
                                       const li_mapping_spec *spec, li_error *err);
 LI_API li_status li_function_on_stream(li_engine *engine, const char *function, const char *source,
@@ -98,13 +95,12 @@ LI_API li_status li_function_on_stream(li_engine *engine, const char *function, 
  * freed, the Nth call supersedes the trigger of an earlier run's Nth call, which then fires only in the processes that
  * have declared it. From the first call for a function and a kind, this process fires none of their triggers from earlier
  * runs until it declares them too. The call replaces an undeclared trigger of any function if the two conflict.
- *   options  a JSON object. For "s3", the events are s3:ObjectCreated:* unless it names others
- * Since 0.7. */
+ *   options  a JSON object. For "s3", the events are s3:ObjectCreated:* unless it names others */
 LI_API li_status li_function_on(li_engine *engine, const char *function, const char *kind, const char *options,
                                 li_error *err);
 
 /* Do the same for the new objects of a bucket, for a local SNS topic, for a schedule such as "rate(5 minutes)", and for
- * a route such as "GET /orders/{id}" of the HTTP API whose apiId is "api". Since 0.7. */
+ * a route such as "GET /orders/{id}" of the HTTP API whose apiId is "api". */
 LI_API li_status li_function_on_upload(li_engine *engine, const char *function, const char *bucket, li_error *err);
 LI_API li_status li_function_on_topic(li_engine *engine, const char *function, const char *topic, li_error *err);
 LI_API li_status li_function_on_schedule(li_engine *engine, const char *function, const char *expression,
@@ -119,16 +115,15 @@ LI_API li_status li_function_on_http(li_engine *engine, const char *function, co
  * Functions, queues, streams and topics stay, with their jobs and messages. So do pauses, and whatever other calls or
  * an operator have created or set, and the schedules and settings that any run has made at run time. An engine's first
  * prune counts all calls before it as declarations. The guide job-queue-reference.md has the rules.
- * Errors: those of the store; LI_E_NOMEM. Some removals may have been made then, and the next call makes the rest.
- * Since 0.8. */
+ * Errors: those of the store; LI_E_NOMEM. Some removals may have been made then, and the next call makes the rest. */
 LI_API li_status li_engine_prune(li_engine *engine, li_error *err);
 
-/* Send text to a local queue. For bytes, attributes or a FIFO queue's group, use the second function. Since 0.7. */
+/* Send text to a local queue. For bytes, attributes or a FIFO queue's group, use the second function. */
 LI_API li_status li_message_send(li_engine *engine, const char *queue, const char *text, li_error *err);
 LI_API li_status li_message_send_with(li_local_queue *queue, li_local_send *message, li_error *err);
 
 /* Report a new object of this size, as li_s3_occur does. The bucket must have a trigger, or be that of a test's
- * template. With persistent storage, it returns once the event is stored, or else with the queue's error. Since 0.7. */
+ * template. With persistent storage, it returns once the event is stored, or else with the queue's error. */
 LI_API li_status li_s3_upload(li_engine *engine, const char *bucket, const char *key, uint64_t size, li_error *err);
 
 /* The types of li_resource_find. A stream is a Kinesis stream, a Kafka topic or the stream of a table. Buckets and
@@ -155,7 +150,7 @@ typedef struct li_resource {
 LI_API li_status li_resource_init(li_resource *resource, size_t size);
 
 /* Get the ARN and the handle of a resource, for example to use a queue as a destination. In a test, the name may also be
- * a logical ID, with or without CDK's hash. Since 0.7. */
+ * a logical ID, with or without CDK's hash. */
 LI_API li_status li_resource_find(li_engine *engine, int32_t type, const char *name, li_resource *resource,
                                   li_error *err);
 

@@ -32,15 +32,15 @@ typedef struct li_contract {
     uint32_t n_failed;
     uint32_t n_not_claimed;
     int32_t has_failed;        /* the rule that runs */
-    /* The rule "model" runs several random sequences for each of n_seeds consecutive seeds. Set these after li_contract_init. Since 0.6. */
+    /* The rule "model" runs several random sequences for each of n_seeds consecutive seeds. Set these after li_contract_init. */
     uint32_t seed;             /* the first seed; 0: 1 */
     uint32_t n_seeds;          /* 0: one if seed is set, and otherwise the suite's default */
     uint32_t n_replays;        /* the most sequences that are tried to shorten a failure; 0: the suite's default */
     /* The number of calls in the rule "model" that a backend has refused because of its limits. If it is not 0, a part of the rule has
-     * not run. Raise the limits in your environment to run all of it. Since 0.6. */
+     * not run. Raise the limits in your environment to run all of it. */
     uint32_t n_refused;
     /* These functions get the user of the suite's environment. Set them after li_contract_init. They are not members of the environments,
-     * because released programs fill those in without clearing them. Since 0.6.
+     * because released programs fill those in without clearing them.
      * The first two create a second backend on the storage of the open one, or return LI_E_BUSY. The suite calls its open and its free.
      * NULL: the rule "one-owner" does not run. */
     li_status (*open_second_queue)(void *user, struct li_queue *queue);
@@ -50,7 +50,7 @@ typedef struct li_contract {
     li_status (*fail_writes)(void *user, int32_t n);
     li_status (*fail_reads)(void *user, int32_t n);
     /* The rules that the run has left out, wholly or in part, because one of your functions is NULL. Each such rule and function
-     * counts, and has a line in the text if it fits. Rules that do not apply to the backend are not among them. Since 0.7. */
+     * counts, and has a line in the text if it fits. Rules that do not apply to the backend are not among them. */
     uint32_t n_left_out;
     char left_out[2044];
 } li_contract;
