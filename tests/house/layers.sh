@@ -135,7 +135,7 @@ members() # lines "FILE MEMBER" for each use of a member of struct li_engine out
         !inside { next }
         / struct \{/ { of[++depth] = owners($0); next }
         / \} [a-z_]+[[;]/ { name = $2; sub(/[[;].*/, "", name); if (of[depth] != "") print name, of[depth]; depth--; next }
-        depth == 1 && owners($0) != "" { name = $0; sub(/;.*/, "", name); sub(/.*[ *]/, "", name); print name, owners($0) }
+        (depth == 1 || $1 ~ /^lii_.*_state$/) && owners($0) != "" { name = $0; sub(/(\[[0-9]+\])?;.*/, "", name); sub(/.*[ *]/, "", name); print name, owners($0) }
     ' lib/engine/base/state.h > "$work/owners"
     grep -rHoE --include='*.[ch]' 'engine->(locked\.)?[a-z_]+(\.lock)?\b' lib/engine | awk -v owners="$work/owners" '
         BEGIN { while ((getline line < owners) > 0) { split(line, word, " "); of[word[1]] = word[2] "/" } }

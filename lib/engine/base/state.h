@@ -1,7 +1,7 @@
 /* state.h - the engine itself: what all of its rooms share, and in which order locks are taken.
  *
- * struct li_engine holds a group of members for each room; the comment above a group names the file that owns it. Another file
- * asks the owner by a function.
+ * struct li_engine holds a group of members for each folder, and the headers state_*.h have the types of the larger groups. The
+ * comment of a group names the file that owns it. Another file asks the owner by a function.
  *
  * Lock order: the follower's locks, then settings_lock, then dates.lock, then engine.lock, then a queue's or another backend's own lock, then journal.lock, then random.lock,
  * then faults.lock. outcomes.lock and outages.lock are leaves; history.lock comes just before faults.lock. No handler, no callback and no backend method that may block is called with
@@ -30,6 +30,10 @@
 #include "base/table.h"
 #include "base/time.h"
 #include "engine/base/limits.h"
+#include "engine/base/state_environment.h"
+#include "engine/base/state_event.h"
+#include "engine/base/state_report.h"
+#include "engine/base/state_time.h"
 #include "engine/base/thread.h"
 #include "engine/extend.h"
 
@@ -40,50 +44,6 @@ typedef struct lii_index {
     _Atomic(lii_index_table *) table;    /* the newest; NULL: no name yet */
     size_t count;                        /* engine.lock */
 } lii_index;
-
-/* Who waits for slots, as the pool and the timekeeper tell it: the lanes fill this (lane.c), the engine hands it down. */
-typedef struct lii_slot_users {
-    void (*slot_free_locked)(const li_function *function);   /* an environment of it is idle, and somebody waits */
-    void (*stuck_locked)(lii_thread *worker);                /* its handler hangs: what it holds is for others */
-    void (*stuck)(lii_thread *worker);                       /* the same without the lock: what it has taken goes back */
-    void (*process_free_locked)(li_function *function);      /* it was throttled for lack of a process, and can have one now */
-    void (*wanted_locked)(li_function *function);            /* in poll mode, its events no longer wait for another process */
-    li_status (*check)(li_engine *engine, li_error *err);    /* logs due events that do not start; without the lock */
-} lii_slot_users;
-
-/* How long due work has waited to start (event/stalls.c). */
-typedef struct lii_stall {
-    uint64_t since_ns;
-    int64_t is_logged;
-} lii_stall;
-
-/* A member of a circular list, or its head, which has no owner. */
-typedef struct lii_link {
-    struct lii_link *next, *prev;    /* next is NULL while it is in no list */
-    void *owner;
-} lii_link;
-
-/* The limit on runtime processes (environment/processes.c). */
-typedef struct lii_processes {
-    uint32_t max;                /* 0: there is no limit, and the other members are unused */
-    uint32_t n_running;
-    uint32_t n_promised;
-    uint32_t n_provisioned;      /* environments */
-    const void *executor;        /* the self of the executor whose environments are processes */
-    uint32_t (*capacity)(const char *attributes, size_t len);    /* environments in one process, on Managed Instances */
-    lii_link idle;               /* environments that may be stopped to make room, longest idle first */
-    lii_link waiting;            /* versions that were throttled, oldest first */
-    lii_link promised;           /* versions for which a free process is reserved, oldest first */
-    lii_timer timer;
-    uint64_t next_warning_ns;
-} lii_processes;
-
-/* The rate limit of the lines about one kind of loss (base/loss.c). */
-typedef struct lii_loss_limit {
-    lii_timer timer;             /* first, so that its function finds the limit; it prints n_left_out */
-    uint64_t next_line_ns;
-    uint64_t n_left_out;
-} lii_loss_limit;
 
 /* Why no call takes the fast path (wait_fast.c), and no event (attempt_fast.c); a bit belongs to its cause. */
 enum { LII_DETOUR_SAMPLES = 1,   /* there is a metrics sink */
@@ -161,17 +121,7 @@ struct li_engine {
     uint64_t seed;
     uint64_t open_ns;            /* the monotonic reading and the steady time at open */
     uint64_t open_ms;
-    struct {                     /* base/dates.c, event/dated.c */
-        atomic_llong offset_ms;  /* from the steady time to the date */
-        atomic_uint n_changes;   /* reasons to move what waits for a date */
-        atomic_uint n_followed;  /* n_changes when that was last done */
-        uint64_t next_look_ns;   /* engine.lock */
-        uint64_t wake_ns;        /* engine.lock */
-        uint64_t next_save_ns;   /* engine.lock; 0: never */
-        lii_timer timer;
-        pthread_mutex_t lock;    /* before engine.lock: held while events are moved */
-        void (*_Atomic changed)(li_engine *engine); /* of the schedules; may be NULL */
-    } dates;
+    lii_dates_state dates;               /* base/dates.c, event/dated.c */
     char partition[16];
     char region[40];
     char account[16];
@@ -195,17 +145,7 @@ struct li_engine {
         lii_random random;
     } random;
 
-    struct {                     /* base/faults.c */
-        pthread_mutex_t lock;    /* a leaf */
-        lii_fault_plan *plan;    /* NULL: none */
-        li_explorer *explorer;   /* set at most once, before LII_FAULTS_EXPLORE is armed; NULL: none */
-        void (*deliver_twice)(li_invocation *invocation);
-        uint32_t serial;         /* of the explorer's run that this engine belongs to */
-        struct lii_late_delivery *late; /* base/late.c: those of the current step and of the one before, newest first */
-        int has_step_run;        /* base/late.c: an invocation has ended in the current step */
-        void *explore_state;     /* of lib/explore/ */
-        void (*release_explore_state)(void *state);
-    } faults;
+    lii_faults_state faults;             /* base/faults.c */
     atomic_uint faults_armed;    /* LII_FAULTS_*: kinds that can still fire */
 
     struct lii_follower *follower;   /* settings/follow.c; NULL: the store is not shared */
@@ -235,95 +175,20 @@ struct li_engine {
             int64_t has_registered;  /* this process has registered a function */
             int64_t has_registered_poll; /* and one of them was in poll mode */
         } known;
-        struct {                 /* event/targets.c */
-            lii_table destinations;  /* target -> lii_target_entry */
-            lii_table local_queues;  /* name -> li_local_queue */
-            size_t n_deleted_queues; /* they stay in local_queues */
-            lii_resolver resolve;    /* may be NULL */
-        } targets;
-        struct {                 /* event/lane.c */
-            lii_lane **by_number;
-            size_t n;
-            lii_lane *blocked_first; /* waiting for a free slot, longest first */
-            lii_lane *blocked_last;
-        } lanes;
-        struct {                 /* event/stalls.c */
-            uint64_t last_ns;
-            uint64_t started_ns; /* the last look that has found a start */
-            uint64_t before_start_ns; /* the look before that one */
-        } looks;
-        struct {                 /* feeder.c writes it for event/stalls.c */
-            uint64_t read_ns;    /* when it last looked for due rows; 0: it never has */
-            int has_changed;     /* its files were written since */
-            int has_progress;    /* since stalls.c has looked, rows have become events, or none was due */
-            const char *cause;   /* why a due row waits; NULL: none does, as far as the feeder knows */
-            char function[72];   /* of that row; empty if it cannot be read */
-            lii_stall stall;
-        } outbox;
-        struct {                 /* event/priority.c */
-            lii_heap lanes;      /* whose time has come, highest priority first */
-            uint64_t sequence;
-            lii_timer timer;
-            int is_taking;       /* the lane that was chosen last has not taken its events yet */
-            int has_yielded;
-        } ready;
-        struct {                 /* event/cancel.c, invocation/invocation.c */
-            lii_table ids;       /* of the events that were cancelled while they ran; each value is the li_id */
-            lii_timer timer;
-        } cancelled;
-        struct {                 /* event/suspects.c */
-            struct lii_suspect *first, *last;
-            uint64_t n_waiting;
-            int64_t is_running;
-            lii_timer timer;
-            lii_offer offer;     /* the first one is of a poll function, and its turn has come */
-            uint64_t offered_ns; /* since when */
-            uint64_t alone_until_ns; /* until then, they may hold up other events */
-            uint64_t renew_ns;   /* a suspect that comes after this time may do so again */
-        } suspects;
-        struct {                 /* invocation/poll.c, offer.c */
-            lii_offer *first_offer, *last_offer;
-            li_invocation *first_waiting, *last_waiting;     /* they have begun without a caller */
-            uint64_t n_reviews;
-            int has_last_takes;          /* stop.c: callers may still take events */
-            int has_slow_caller;         /* stop.c: a caller has returned from a long pause during this stop */
-            uint64_t active_ns, n_ends;  /* stop.c: when it last saw a caller, and external_ends then */
-            uint64_t callers[64];        /* the threads that have last begun to ask for invocations, newest first; 0: none */
-            struct lii_taker *takers;    /* those who wait for any function */
-            lii_timer timer;
-        } polls;
-        struct {                 /* event/unsettled.c */
-            struct lii_unsettled *first, *last;
-            uint64_t n;          /* also counts those whose calls are being repeated, which are not in the list */
-            lii_timer timer;
-        } unsettled;
-        struct {                 /* settings/restore.c: lanes that a shared queue has reported, and that could not be opened */
-            lii_table names;
-            lii_timer timer;
-        } unopened;
-        struct {                 /* environment/pool.c, rate.c, warm.c */
-            uint64_t rate_ns;    /* throttle.request_rate, of functions without a reservation */
-            uint64_t unreserved_credits;
-            uint64_t unreserved_provisioned;
-            int64_t reserved_sum;
-        } pool;
+        lii_targets_state targets;       /* event/targets.c */
+        lii_lanes_state lanes;           /* event/lane.c */
+        lii_looks_state looks;           /* event/stalls.c */
+        lii_outbox_state outbox;         /* feeder.c writes it for event/stalls.c */
+        lii_ready_state ready;           /* event/priority.c */
+        lii_cancelled_state cancelled;   /* event/cancel.c, invocation/invocation.c */
+        lii_suspects_state suspects;     /* event/suspects.c */
+        lii_polls_state polls;           /* invocation/poll.c, offer.c */
+        lii_unsettled_state unsettled;   /* event/unsettled.c */
+        lii_unopened_state unopened;     /* settings/restore.c: lanes that a shared queue has reported, and that could not be opened */
+        lii_pool_state pool;             /* environment/pool.c, rate.c, warm.c */
         lii_processes processes; /* environment/processes.c */
-        struct {                 /* base/timers.c */
-            lii_heap heap;
-            lii_heap deadlines;
-            uint64_t sequence;
-            uint32_t n_running;
-            uint32_t n_owed;     /* promised timers that are not in the heap */
-            uint32_t n_idle;     /* workers that sleep until the next timer */
-            uint32_t stepping;   /* steps under way */
-            uint64_t watched_ns; /* n_watching of the idle workers wake at this time by themselves */
-            uint32_t n_watching;
-            uint32_t watch;      /* counts the changes of watched_ns */
-        } timers;
-        struct {                 /* environment/run.c */
-            li_invocation *first, *last;     /* settled ones, not yet freed or used again */
-            size_t n;
-        } quarantine[2];         /* by LII_QUARANTINE_* */
+        lii_timers_state timers;         /* base/timers.c */
+        lii_quarantine_state quarantine[2]; /* environment/run.c; by LII_QUARANTINE_* */
         char looping[72];        /* invocation/trace.c: the function whose loop was stopped, until that is reported */
         uint64_t id_streams;     /* environment/pool.c: given out to environments */
         li_invocation *postponed;    /* event/postponed.c, invocation/invocation.c: what is done again, oldest first */
@@ -337,43 +202,15 @@ struct li_engine {
             void (*unstored[LII_REGISTRY_COUNT])(void *registry, lii_unstored *unstored);
             void (*queue_changed)(void *mappings, const li_local_queue *queue);
         } registries;
-        struct {                 /* event/idempotency.c */
-            lii_table table;     /* lane and idempotency key -> lii_key */
-            lii_key *first;      /* oldest first */
-            lii_key *last;
-            size_t n_redrives;   /* the keys in table that li_event_redrive has made */
-            lii_table unique;    /* lane and unique key -> lii_key */
-            lii_table holders;   /* request ID -> the unique key of that event; empty with a shared queue */
-            uint64_t n_settled;  /* submissions with keys that have been accepted or refused */
-        } keys;
-        struct {                 /* environment/workers.c, watch.c */
-            li_invocation *jobs_first;   /* synchronous work for workers */
-            li_invocation *jobs_last;
-            uint32_t n_wanted;
-            uint32_t n_alive;    /* those who are away included */
-            uint32_t n_away;     /* in an abandoned handler, or one that waits for an answer */
-            uint32_t n_stuck;    /* in an abandoned handler */
-            uint32_t turn;       /* of jobs and timers */
-            lii_thread *threads; /* allocated by li_engine_start */
-            size_t n_threads;
-        } workers;
-        struct {                 /* base/timers.c, environment/workers.c: the thread for urgent timers */
-            lii_heap timers;     /* of lii_urgency; each is also in timers.heap */
-            uint64_t wakes_ns;   /* when the thread looks again */
-            int (*spawn_locked)(li_engine *engine); /* NULL: the thread exists, or the engine has no threads */
-        } spare;
+        lii_keys_state keys;             /* event/idempotency.c */
+        lii_workers_state workers;       /* environment/workers.c, watch.c */
+        lii_spare_state spare;           /* base/timers.c, environment/workers.c: the thread for urgent timers */
         uint64_t deliveries;     /* event/delivery.c: records on their way */
-        struct {                 /* event/sender.c */
-            lii_sending *first;
-            uint64_t n;
-        } sendings;
+        lii_sendings_state sendings;     /* event/sender.c */
         lii_table record_lanes;  /* event/undelivered.c: by their numbers in the queue */
         int64_t n_awaited;       /* stop.c: callers that wait for the end of a durable execution */
         int is_queue_stopping;   /* stop.c: a thread is ending the threads of the queue */
-        struct {                 /* base/loss.c, unstored.c; by lii_loss_kind */
-            lii_loss_limit limits[LII_N_LOSS_KINDS];
-            uint64_t n_unstored[LII_N_LOSS_KINDS]; /* in the last report of work that is only in memory */
-        } losses;
+        lii_losses_state losses;         /* base/loss.c, unstored.c; by lii_loss_kind */
         uint64_t close_warns_ns; /* close.c: when it logs what it waits for; 0: it has not waited yet */
         li_metrics sums;         /* all rooms add to it */
     } locked;
@@ -392,60 +229,11 @@ struct li_engine {
     atomic_ullong has_asked_for_any; /* invocation/offer.c: a caller in poll mode has passed NULL as the name */
     atomic_ullong n_offers;          /* invocation/offer.c */
 
-    struct {                         /* event/outcome.c: accepted events and how they ended */
-        pthread_mutex_t lock;
-        lii_outcome_entry *ring;
-        size_t n_ring;
-        size_t next;
-        lii_table table;             /* id -> entry */
-        lii_outcome_entry *kept_first;
-        lii_outcome_entry *kept_last;
-        uint64_t kept_bytes;
-        struct {                     /* event/failed.c: what was stored since the limits were last enforced */
-            int64_t events;
-            int64_t bytes;
-            int64_t was_checked;
-        } failed;
-        uint64_t failed_sequence;    /* the last lii_failed_origin.sequence */
-        /* relaxed: in driven mode one thread changes them; in threaded mode they are exact when nothing runs */
-        atomic_ullong accepted;
-        char apart[64];              /* those who accept from those who end */
-        atomic_ullong succeeded;
-        atomic_ullong delivered;
-        atomic_ullong dropped;
-    } outcomes;
-
-    struct {                         /* base/journal.c */
-        pthread_mutex_t lock;
-        li_journal_line *ring;
-        size_t n_ring;
-        size_t at;                   /* of the last line: sequence % n_ring */
-        uint64_t sequence;
-        li_journal_callback callback;
-        void *user;
-    } journal;
-
-    struct {                         /* whoever calls a backend notes the result here (outage.h) */
-        lii_outage queue, store, retry;
-        pthread_mutex_t lock;
-        lii_outage *first;           /* of those that have been called, including destinations and sources */
-        atomic_ullong full_ms;       /* steady time from which a full queue is an outage; 0: its last put succeeded */
-        uint64_t watch_ns;           /* of the next lii_outages_watch; guarded by engine.lock */
-    } outages;
-
-    struct {                         /* base/history.c */
-        pthread_mutex_t lock;
-        struct lii_history_block *oldest, *newest;
-        lii_table shares;            /* by the name of their function */
-        lii_heap by_size;            /* of the shares, largest first */
-        struct lii_history_share *recent;   /* the last one that was looked up; may be NULL */
-        uint64_t bytes;
-        uint64_t sequence, time_ms;  /* of the newest entry */
-    } history;
-
-    struct {                         /* invocation/log.c: the last reading of this process's peak memory */
-        atomic_ullong mb, read_ns;
-    } peak;
+    lii_outcomes_state outcomes;         /* event/outcome.c: accepted events and how they ended */
+    lii_journal_state journal;           /* base/journal.c */
+    lii_outages_state outages;           /* whoever calls a backend notes the result here (outage.h) */
+    lii_history_state history;           /* base/history.c */
+    lii_peak_state peak;                 /* invocation/log.c: the last reading of this process's peak memory */
 
     lii_os_wakeup wakeup;            /* base/timers.c; fd -1: not asked for */
 };

@@ -1,0 +1,135 @@
+/* state_event.h - the state of asynchronous events, from their lanes to their outcomes.
+ *
+ * These are members of struct li_engine. state.h names the files that own each, and the order of the locks. */
+#ifndef LII_ENGINE_BASE_STATE_EVENT_H
+#define LII_ENGINE_BASE_STATE_EVENT_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "base/heap.h"
+#include "base/table.h"
+#include "engine/base/thread.h"
+#include "engine/extend.h"
+
+/* How long due work has waited to start (event/stalls.c). */
+typedef struct lii_stall {
+    uint64_t since_ns;
+    int64_t is_logged;
+} lii_stall;
+
+/* engine->outcomes */
+typedef struct lii_outcomes_state {
+    pthread_mutex_t lock;
+    lii_outcome_entry *ring;
+    size_t n_ring;
+    size_t next;
+    lii_table table;             /* id -> entry */
+    lii_outcome_entry *kept_first;
+    lii_outcome_entry *kept_last;
+    uint64_t kept_bytes;
+    struct {                     /* event/failed.c: what was stored since the limits were last enforced */
+        int64_t events;
+        int64_t bytes;
+        int64_t was_checked;
+    } failed;
+    uint64_t failed_sequence;    /* the last lii_failed_origin.sequence */
+    /* relaxed: in driven mode one thread changes them; in threaded mode they are exact when nothing runs */
+    atomic_ullong accepted;
+    char apart[64];              /* those who accept from those who end */
+    atomic_ullong succeeded;
+    atomic_ullong delivered;
+    atomic_ullong dropped;
+} lii_outcomes_state;
+
+/* engine->locked.targets */
+typedef struct lii_targets_state {
+    lii_table destinations;  /* target -> lii_target_entry */
+    lii_table local_queues;  /* name -> li_local_queue */
+    size_t n_deleted_queues; /* they stay in local_queues */
+    lii_resolver resolve;    /* may be NULL */
+} lii_targets_state;
+
+/* engine->locked.lanes */
+typedef struct lii_lanes_state {
+    lii_lane **by_number;
+    size_t n;
+    lii_lane *blocked_first; /* waiting for a free slot, longest first */
+    lii_lane *blocked_last;
+} lii_lanes_state;
+
+/* engine->locked.looks */
+typedef struct lii_looks_state {
+    uint64_t last_ns;
+    uint64_t started_ns; /* the last look that has found a start */
+    uint64_t before_start_ns; /* the look before that one */
+} lii_looks_state;
+
+/* engine->locked.outbox */
+typedef struct lii_outbox_state {
+    uint64_t read_ns;    /* when it last looked for due rows; 0: it never has */
+    int has_changed;     /* its files were written since */
+    int has_progress;    /* since stalls.c has looked, rows have become events, or none was due */
+    const char *cause;   /* why a due row waits; NULL: none does, as far as the feeder knows */
+    char function[72];   /* of that row; empty if it cannot be read */
+    lii_stall stall;
+} lii_outbox_state;
+
+/* engine->locked.ready */
+typedef struct lii_ready_state {
+    lii_heap lanes;      /* whose time has come, highest priority first */
+    uint64_t sequence;
+    lii_timer timer;
+    int is_taking;       /* the lane that was chosen last has not taken its events yet */
+    int has_yielded;
+} lii_ready_state;
+
+/* engine->locked.cancelled */
+typedef struct lii_cancelled_state {
+    lii_table ids;       /* of the events that were cancelled while they ran; each value is the li_id */
+    lii_timer timer;
+} lii_cancelled_state;
+
+/* engine->locked.suspects */
+typedef struct lii_suspects_state {
+    struct lii_suspect *first, *last;
+    uint64_t n_waiting;
+    int64_t is_running;
+    lii_timer timer;
+    lii_offer offer;     /* the first one is of a poll function, and its turn has come */
+    uint64_t offered_ns; /* since when */
+    uint64_t alone_until_ns; /* until then, they may hold up other events */
+    uint64_t renew_ns;   /* a suspect that comes after this time may do so again */
+} lii_suspects_state;
+
+/* engine->locked.unsettled */
+typedef struct lii_unsettled_state {
+    struct lii_unsettled *first, *last;
+    uint64_t n;          /* also counts those whose calls are being repeated, which are not in the list */
+    lii_timer timer;
+} lii_unsettled_state;
+
+/* engine->locked.unopened */
+typedef struct lii_unopened_state {
+    lii_table names;
+    lii_timer timer;
+} lii_unopened_state;
+
+/* engine->locked.keys */
+typedef struct lii_keys_state {
+    lii_table table;     /* lane and idempotency key -> lii_key */
+    lii_key *first;      /* oldest first */
+    lii_key *last;
+    size_t n_redrives;   /* the keys in table that li_event_redrive has made */
+    lii_table unique;    /* lane and unique key -> lii_key */
+    lii_table holders;   /* request ID -> the unique key of that event; empty with a shared queue */
+    uint64_t n_settled;  /* submissions with keys that have been accepted or refused */
+} lii_keys_state;
+
+/* engine->locked.sendings */
+typedef struct lii_sendings_state {
+    lii_sending *first;
+    uint64_t n;
+} lii_sendings_state;
+
+#endif
