@@ -1,7 +1,7 @@
 package lambdainvoke
 
 // This file passes a handler's HTTP requests to the search of Explore. For those of the AWS SDK, the library decides what is sent and
-// what the SDK gets back (li_private_explore_sdk in lib/base/private.h).
+// what the SDK gets back (li_private_explore_sdk in lib/base/private/explore.h).
 
 import (
 	"bytes"

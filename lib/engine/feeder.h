@@ -1,4 +1,4 @@
-/* feeder.h - the part of feeder.c that the engine itself calls. base/private.h declares the rest. */
+/* feeder.h - the part of feeder.c that the engine itself calls. base/private/engine.h declares the rest. */
 #ifndef LII_ENGINE_FEEDER_H
 #define LII_ENGINE_FEEDER_H
 

@@ -24,7 +24,7 @@ node-package: $(NODE_WASM)
 	$(Q)cd $(NODE_DIR) && npm pack --silent --pack-destination '$(abspath $(BUILD))' > /dev/null
 	@ls $(BUILD)/lambdainvoke-$(VERSION).tgz
 
-$(CROSS)/wasi/node/%.o: examples/node/c/%.c examples/node/c/addon.h lib/base/private.h $(wildcard include/lambdainvoke/*.h)
+$(CROSS)/wasi/node/%.o: examples/node/c/%.c examples/node/c/addon.h $(wildcard lib/base/private.h lib/base/private/*.h include/lambdainvoke/*.h)
 	$(call say,CC,$<)
 	$(Q)mkdir -p $(@D) && $(cc.wasi) $(CROSS_FLAGS) $(WARN) -Iinclude -Ilib -c -o $@ $<
 

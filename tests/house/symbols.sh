@@ -56,9 +56,9 @@ for list in $(find lib/*/ -name symbols.txt); do
         *) part "$list" "$BUILD/liblambdainvoke-$name.so" $(headers_of "$list") ;;
     esac
 done
-declared lib/base/private.h > "$dir/declared"
+declared lib/base/private/*.h > "$dir/declared"
 find lib -name symbols.txt -exec awk '/^li_/ && $2 == "private" { print $1 }' {} + | sort > "$dir/listed"
-same lib/base/private.h "$dir/declared" 'the private symbols' "$dir/listed"
+same lib/base/private/ "$dir/declared" 'the private symbols' "$dir/listed"
 ! grep -v '^li_private_' "$dir/declared" || { echo 'the name of a private export must begin with li_private_'; bad=1; }
 ! grep '^li_private_' "$dir/all" || { echo 'a private export must not be in a public header'; bad=1; }
 sort "$dir/all" > "$dir/declared"

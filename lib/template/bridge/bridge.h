@@ -1,5 +1,5 @@
 /* bridge.h - what the Python, Node.js and Go packages do with a project and an emulator (li_private_bridge_call in
- * base/private.h). The bridge does no network I/O: it returns each request for the emulator, and its caller comes back
+ * base/private/emulator.h). The bridge does no network I/O: it returns each request for the emulator, and its caller comes back
  * with the response. So it also works in Node.js, which cannot wait inside a call.
  *
  * A message from the caller begins a *task*, or adds *jobs*. A job is one or more requests in a row. The bridge works off
