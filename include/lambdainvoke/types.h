@@ -18,8 +18,8 @@
 extern "C" {
 #endif
 
-#define LI_VERSION_TEXT "0.9.0"
-#define LI_VERSION_NUMBER 900 /* major * 10000 + minor * 100 + patch */
+#define LI_VERSION_TEXT "0.10.0"
+#define LI_VERSION_NUMBER 1000 /* major * 10000 + minor * 100 + patch */
 
 #define LI_Z ((size_t)-1) /* as a length: measure the text up to its NUL */
 

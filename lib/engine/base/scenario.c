@@ -10,8 +10,8 @@
 #include "engine/base/search.h"
 
 /* Where a test names faults, a release stands for all those that it had. */
-enum { RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, N_RELEASES };
-static const char *const release_names[N_RELEASES] = { "0.4", "0.5", "0.6", "0.7", "0.8", "0.9" };
+enum { RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASE_0_10, N_RELEASES };
+static const char *const release_names[N_RELEASES] = { "0.4", "0.5", "0.6", "0.7", "0.8", "0.9", "0.10" };
 
 /* A test that skips a fault also skips its variants. */
 static const struct {
