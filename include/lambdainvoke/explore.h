@@ -124,7 +124,8 @@ typedef struct li_explore_report {
                                 destination. These are no bugs, because each of its attempts had a fault */
     int32_t verdict;         /* LI_EXPLORE_PASSES, LI_EXPLORE_BUG, LI_EXPLORE_FAILS or LI_EXPLORE_UNSTABLE */
     int32_t is_complete;     /* 1: all possible scenarios ran, and none showed a bug */
-    const char *findings; /* the texts that accept the bugs, such as "crash: Notify: ses SendEmail", one on each line. */
+    const char
+        *findings; /* the texts that accept the bugs, such as "crash: Notify: ses SendEmail", one on each line. */
 } li_explore_report;
 #define LI_EXPLORE_REPORT_INIT { sizeof(li_explore_report), NULL, NULL, 0u, 0u, 0, 0, NULL }
 LI_API li_status li_explore_report_init(li_explore_report *report, size_t size);

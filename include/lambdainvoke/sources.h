@@ -128,11 +128,11 @@ typedef struct li_local_stream_info {
     size_t size;
     const char *name, *arn; /* valid as long as the stream */
     uint64_t n_records, n_bytes;
-    uint32_t n_shards;     /* the number of open shards */
-    int32_t is_log;        /* 1: it is a Kafka topic */
-    uint64_t n_unread;     /* records that a mapping has not finished, or that no mapping has read */
+    uint32_t n_shards; /* the number of open shards */
+    int32_t is_log;    /* 1: it is a Kafka topic */
+    uint64_t n_unread; /* records that a mapping has not finished, or that no mapping has read */
     uint64_t retention_ms;
-    uint64_t created_ms;   /* when it was created in this run, in Unix milliseconds */
+    uint64_t created_ms; /* when it was created in this run, in Unix milliseconds */
 } li_local_stream_info;
 
 /* List all streams and topics, newest first, and return their number. each may call the engine. Threads:
