@@ -40,12 +40,12 @@ typedef struct lii_processes {
     uint64_t next_warning_ns;
 } lii_processes;
 
-/* engine->peak */
+/* The member peak. */
 typedef struct lii_peak_state {
     atomic_ullong mb, read_ns;
 } lii_peak_state;
 
-/* engine->locked.polls */
+/* The member locked.polls. */
 typedef struct lii_polls_state {
     lii_offer *first_offer, *last_offer;
     li_invocation *first_waiting, *last_waiting;     /* they have begun without a caller */
@@ -58,7 +58,7 @@ typedef struct lii_polls_state {
     lii_timer timer;
 } lii_polls_state;
 
-/* engine->locked.pool */
+/* The member locked.pool. */
 typedef struct lii_pool_state {
     uint64_t rate_ns;    /* throttle.request_rate, of functions without a reservation */
     uint64_t unreserved_credits;
@@ -66,13 +66,13 @@ typedef struct lii_pool_state {
     int64_t reserved_sum;
 } lii_pool_state;
 
-/* engine->locked.quarantine */
+/* The member locked.quarantine. */
 typedef struct lii_quarantine_state {
     li_invocation *first, *last;     /* settled ones, not yet freed or used again */
     size_t n;
 } lii_quarantine_state;
 
-/* engine->locked.workers */
+/* The member locked.workers. */
 typedef struct lii_workers_state {
     li_invocation *jobs_first;   /* synchronous work for workers */
     li_invocation *jobs_last;

@@ -18,7 +18,7 @@ typedef struct lii_stall {
     int64_t is_logged;
 } lii_stall;
 
-/* engine->outcomes */
+/* The member outcomes. */
 typedef struct lii_outcomes_state {
     pthread_mutex_t lock;
     lii_outcome_entry *ring;
@@ -42,7 +42,7 @@ typedef struct lii_outcomes_state {
     atomic_ullong dropped;
 } lii_outcomes_state;
 
-/* engine->locked.targets */
+/* The member locked.targets. */
 typedef struct lii_targets_state {
     lii_table destinations;  /* target -> lii_target_entry */
     lii_table local_queues;  /* name -> li_local_queue */
@@ -50,7 +50,7 @@ typedef struct lii_targets_state {
     lii_resolver resolve;    /* may be NULL */
 } lii_targets_state;
 
-/* engine->locked.lanes */
+/* The member locked.lanes. */
 typedef struct lii_lanes_state {
     lii_lane **by_number;
     size_t n;
@@ -58,14 +58,14 @@ typedef struct lii_lanes_state {
     lii_lane *blocked_last;
 } lii_lanes_state;
 
-/* engine->locked.looks */
+/* The member locked.looks. */
 typedef struct lii_looks_state {
     uint64_t last_ns;
     uint64_t started_ns; /* the last look that has found a start */
     uint64_t before_start_ns; /* the look before that one */
 } lii_looks_state;
 
-/* engine->locked.outbox */
+/* The member locked.outbox. */
 typedef struct lii_outbox_state {
     uint64_t read_ns;    /* when it last looked for due rows; 0: it never has */
     int has_changed;     /* its files were written since */
@@ -75,7 +75,7 @@ typedef struct lii_outbox_state {
     lii_stall stall;
 } lii_outbox_state;
 
-/* engine->locked.ready */
+/* The member locked.ready. */
 typedef struct lii_ready_state {
     lii_heap lanes;      /* whose time has come, highest priority first */
     uint64_t sequence;
@@ -84,13 +84,13 @@ typedef struct lii_ready_state {
     int has_yielded;
 } lii_ready_state;
 
-/* engine->locked.cancelled */
+/* The member locked.cancelled. */
 typedef struct lii_cancelled_state {
     lii_table ids;       /* of the events that were cancelled while they ran; each value is the li_id */
     lii_timer timer;
 } lii_cancelled_state;
 
-/* engine->locked.suspects */
+/* The member locked.suspects. */
 typedef struct lii_suspects_state {
     struct lii_suspect *first, *last;
     uint64_t n_waiting;
@@ -102,20 +102,20 @@ typedef struct lii_suspects_state {
     uint64_t renew_ns;   /* a suspect that comes after this time may do so again */
 } lii_suspects_state;
 
-/* engine->locked.unsettled */
+/* The member locked.unsettled. */
 typedef struct lii_unsettled_state {
     struct lii_unsettled *first, *last;
     uint64_t n;          /* also counts those whose calls are being repeated, which are not in the list */
     lii_timer timer;
 } lii_unsettled_state;
 
-/* engine->locked.unopened */
+/* The member locked.unopened. */
 typedef struct lii_unopened_state {
     lii_table names;
     lii_timer timer;
 } lii_unopened_state;
 
-/* engine->locked.keys */
+/* The member locked.keys. */
 typedef struct lii_keys_state {
     lii_table table;     /* lane and idempotency key -> lii_key */
     lii_key *first;      /* oldest first */
@@ -126,7 +126,7 @@ typedef struct lii_keys_state {
     uint64_t n_settled;  /* submissions with keys that have been accepted or refused */
 } lii_keys_state;
 
-/* engine->locked.sendings */
+/* The member locked.sendings. */
 typedef struct lii_sendings_state {
     lii_sending *first;
     uint64_t n;

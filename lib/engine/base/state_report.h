@@ -19,7 +19,7 @@ typedef struct lii_loss_limit {
     uint64_t n_left_out;
 } lii_loss_limit;
 
-/* engine->faults */
+/* The member faults. */
 typedef struct lii_faults_state {
     pthread_mutex_t lock;    /* a leaf */
     lii_fault_plan *plan;    /* NULL: none */
@@ -32,7 +32,7 @@ typedef struct lii_faults_state {
     void (*release_explore_state)(void *state);
 } lii_faults_state;
 
-/* engine->journal */
+/* The member journal. */
 typedef struct lii_journal_state {
     pthread_mutex_t lock;
     li_journal_line *ring;
@@ -43,7 +43,7 @@ typedef struct lii_journal_state {
     void *user;
 } lii_journal_state;
 
-/* engine->outages */
+/* The member outages. */
 typedef struct lii_outages_state {
     lii_outage queue, store, retry;
     pthread_mutex_t lock;
@@ -52,7 +52,7 @@ typedef struct lii_outages_state {
     uint64_t watch_ns;           /* of the next lii_outages_watch; guarded by engine.lock */
 } lii_outages_state;
 
-/* engine->history */
+/* The member history. */
 typedef struct lii_history_state {
     pthread_mutex_t lock;
     struct lii_history_block *oldest, *newest;
@@ -63,7 +63,7 @@ typedef struct lii_history_state {
     uint64_t sequence, time_ms;  /* of the newest entry */
 } lii_history_state;
 
-/* engine->locked.losses */
+/* The member locked.losses. */
 typedef struct lii_losses_state {
     lii_loss_limit limits[LII_N_LOSS_KINDS];
     uint64_t n_unstored[LII_N_LOSS_KINDS]; /* in the last report of work that is only in memory */

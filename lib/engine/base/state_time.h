@@ -10,7 +10,7 @@
 #include "base/heap.h"
 #include "engine/extend.h"
 
-/* engine->dates */
+/* The member dates. */
 typedef struct lii_dates_state {
     atomic_llong offset_ms;  /* from the steady time to the date */
     atomic_uint n_changes;   /* reasons to move what waits for a date */
@@ -23,7 +23,7 @@ typedef struct lii_dates_state {
     void (*_Atomic changed)(li_engine *engine); /* of the schedules; may be NULL */
 } lii_dates_state;
 
-/* engine->locked.timers */
+/* The member locked.timers. */
 typedef struct lii_timers_state {
     lii_heap heap;
     lii_heap deadlines;
@@ -37,7 +37,7 @@ typedef struct lii_timers_state {
     uint32_t watch;      /* counts the changes of watched_ns */
 } lii_timers_state;
 
-/* engine->locked.spare */
+/* The member locked.spare. */
 typedef struct lii_spare_state {
     lii_heap timers;     /* of lii_urgency; each is also in timers.heap */
     uint64_t wakes_ns;   /* when the thread looks again */
