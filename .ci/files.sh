@@ -22,6 +22,6 @@ git diff --name-only "${1:-$release}" -- >"$tmp/changed"
 
 sort -u "$tmp/committed" "$tmp/added" | grep -xF -f "$tmp/changed" | cat - "$tmp/untracked" | while read -r file; do
     case " $suffixes " in *" .${file##*.} "*) ;; *) continue ;; esac
-    case $file in tests/compat/0.1/* | tests/compat/*/layout.c) continue ;; esac
+    case $file in tests/stored/0.1/*) continue ;; esac
     [ ! -f "$file" ] || echo "$file"
 done

@@ -12,7 +12,7 @@ for tool in "$VENV/bin/clang-format" "$VENV/bin/ruff" "$prettier" gofmt; do
     command -v "$tool" >/dev/null || { echo "$tool is missing: make lint-deps" >&2; exit 1; }
 done
 files=$(sh .ci/files.sh) || exit
-matching() { printf '%s\n' "$files" | grep -v '^tests/compat/[0-9]' | grep -E "$1" || :; } # a frozen folder never changes
+matching() { printf '%s\n' "$files" | grep -E "$1" || :; }
 c=$(matching '\.(c|h|cc|hpp)$')
 python=$(matching '^examples/python/.*\.pyi?$')
 node=$(matching '^examples/node/.*\.m?[jt]s$')

@@ -15,18 +15,21 @@ $(error two scripts in the folders of tests/integration have the same name; rena
 endif
 script_of = tests/$(if $(filter integration/%,$(1)),$(filter %/$(notdir $(1)),$(INTEGRATION_SCRIPTS)),$(1)).sh
 SCRIPT_JOBS := $(call scripts,house) $(call scripts,compat) $(INTEGRATION_JOBS) $(call scripts,packages)
+# Each folder of stored/ has a release's data. Release 0.1 had no PostgreSQL.
+STORED_RELEASES := $(patsubst tests/stored/%/,%,$(sort $(dir $(wildcard tests/stored/*/*.tar.gz))))
+STORED_FOLDER_JOBS := $(addprefix stored/,$(STORED_RELEASES))
+STORED_DATABASE_JOBS := $(addprefix stored/database-,$(filter-out 0.1,$(STORED_RELEASES)))
 LONG_JOBS := $(call scripts,long)
 # The variants of tests/brokers/variants.py.
 BROKER_JOBS := $(addprefix brokers/,kafka kafka-eager kafka-cluster kafka-tls kafka-newer rabbitmq rabbitmq-tls rabbitmq-newer activemq mongodb sqs \
 	kinesis kinesis-parallel dynamodb kafka-consumer rabbitmq-consumer sqs-consumer kafka-batches rabbitmq-batches sqs-batches)
-# The frozen pages of a release run as guide/RELEASE/NAME.
-RELEASES := $(patsubst tests/compat/%/source.tar.gz,%,$(sort $(wildcard tests/compat/*/source.tar.gz)))
-frozen_pages = $(filter ./README.md ./man/guide/%.md,$(shell tar -tzf tests/compat/$(1)/source.tar.gz))
 page_jobs = $(addprefix guide/$(1),$(basename $(notdir $(2))))
 # The concepts, the table of incidents and the reference pages are run only if they have commands.
 PROSE_PAGES := man/guide/concepts.md man/guide/when-things-go-wrong.md man/guide/*-reference.md
 PAGES := README.md $(filter-out $(shell grep -sL "^\\$$ " $(PROSE_PAGES)),$(sort $(wildcard man/guide/*.md)))
-FROZEN_GUIDE_JOBS := $(foreach release,$(RELEASES),$(call page_jobs,$(release)/,$(call frozen_pages,$(release))))
+# The last release's pages run as guide/released-NAME, and the pages with stored replay tokens as guide/token-NAME.
+FROZEN_GUIDE_JOBS := $(call page_jobs,released-,$(filter %.md,$(shell tar -tzf tests/compat/pages.tar.gz)))
+PAGES += $(sort $(wildcard tests/stored/*/token-*.md))
 GUIDE_JOBS := $(call page_jobs,,$(PAGES)) $(FROZEN_GUIDE_JOBS)
 LEFT_OUT_JOBS := $(if $(LEFT_OUT),$(addprefix left-out/,$(shell seq $(words $(LEFT_OUT)))))
 
@@ -34,18 +37,18 @@ LEFT_OUT_JOBS := $(if $(LEFT_OUT),$(addprefix left-out/,$(shell seq $(words $(LE
 GROUP_servers := $(filter suite/postgres% suite/mongo% $(addprefix suite/,aws kafka kafka_consumer kafka_offsets kafka_progress kafka_reports sqlite_copies sqlite_faults sqlite_file sqlite_kills) \
 	$(addprefix integration/,acknowledged_disk aws bad_executions_disk cluster cluster_code cluster_full cluster_history cluster_queues \
 	cluster_settings combinations combinations_lmdb convergence deleted_events deploy_authorizers deploy_kill deploy_order deploy_refusal deploy_stacks deploy_traffic \
-	durable_hosts emulator emulator_calls emulator_rules emulator_stacks failed_postgres full_disk identity jobs_command main_loop proxies python_host queue_import s3 shutdown_postgres template_server trace_hops) \
-	compat/database-% brokers/kafka-eager brokers/kafka-consumer brokers/rabbitmq, \
-	$(SUITE_JOBS) $(SCRIPT_JOBS) $(BROKER_JOBS))
+	durable_hosts emulator emulator_calls emulator_rules emulator_stacks failed_postgres full_disk identity jobs_command main_loop proxies python_host queue_import regressions_postgres s3 shutdown_postgres template_server trace_hops) \
+	brokers/kafka-eager brokers/kafka-consumer brokers/rabbitmq, \
+	$(SUITE_JOBS) $(SCRIPT_JOBS) $(BROKER_JOBS)) $(STORED_DATABASE_JOBS)
 GROUP_packages := $(filter packages/%,$(SCRIPT_JOBS))
 # These need data of other projects, which a clone does not have.
 GROUP_outside := integration/sample_shapes integration/templates
 SMOKE_JOB := integration/host
 GROUP_integration := $(filter-out $(GROUP_servers) $(GROUP_outside) $(SMOKE_JOB),$(filter integration/%,$(SCRIPT_JOBS)))
-GROUP_quick := $(filter-out $(GROUP_servers) $(GROUP_packages) $(GROUP_outside) $(GROUP_integration),$(SCRIPT_JOBS) $(SUITE_JOBS) $(PROGRAM_JOBS) $(LEFT_OUT_JOBS)) brokers/ledger_rules drill/drill_rules
+GROUP_quick := $(filter-out $(GROUP_servers) $(GROUP_packages) $(GROUP_outside) $(GROUP_integration),$(SCRIPT_JOBS) $(STORED_FOLDER_JOBS) $(SUITE_JOBS) $(PROGRAM_JOBS) $(LEFT_OUT_JOBS)) brokers/ledger_rules drill/drill_rules
 # These quick jobs check the project and not a user's build, so `make check` runs them only if T names them. Under a sanitizer, it runs the exhaustive ones.
 EXHAUSTIVE_JOBS := program/% suite/sqlite_wiring suite/timeout_orders
-PROJECT_JOBS := $(filter house/% compat/% suite/contract_model $(if $(SAN),,$(EXHAUSTIVE_JOBS)),$(GROUP_quick))
+PROJECT_JOBS := $(filter house/% compat/% stored/% suite/contract_model $(if $(SAN),,$(EXHAUSTIVE_JOBS)),$(GROUP_quick))
 GROUP_all := $(GROUP_packages) $(GUIDE_JOBS) $(GROUP_servers) $(GROUP_integration) $(GROUP_quick)
 # The quick suites, the programs and the suites of PostgreSQL and Kafka again, under AddressSanitizer and UBSan. As jobs of this make, they can
 # share a pool with the others.
@@ -69,6 +72,10 @@ $(addprefix job/,$(filter example/%,$(PROGRAM_JOBS))): job/example/%: $(O)/examp
 	$(RUN) $<
 $(addprefix job/,$(SCRIPT_JOBS) $(LONG_JOBS)): job/%: all $(SINK)
 	$(RUN) $(LOCK) sh $(call script_of,$*)
+$(addprefix job/,$(STORED_FOLDER_JOBS)): job/stored/%: all
+	$(RUN) sh tests/stored/check.sh $* folder
+$(addprefix job/,$(STORED_DATABASE_JOBS)): job/stored/database-%: all
+	$(RUN) sh tests/stored/check.sh $* database
 $(addprefix job/,$(BROKER_JOBS)): job/brokers/%: $(O)/tests/brokers/life
 	$(RUN) $(PYTHON) -B tests/brokers/run.py $< $*
 job/brokers/ledger_rules:
@@ -121,12 +128,12 @@ job/packages/install job/packages/deb: private LOCK = flock $(RESULTS)/install.l
 
 # Guides run with an installed copy. Those that import the Python or Node package get that too.
 GUIDES := $(O)/guides
-page_of = $(if $(filter README,$(1)),,man/guide/)$(1).md
+page_of = $(or $(filter $(1).md %/$(1).md,$(PAGES)),man/guide/$(1).md)
 pages_with = $(addprefix job/,$(call page_jobs,,$(shell grep -lE $(1) $(PAGES))) $(FROZEN_GUIDE_JOBS))
 job/packages/node: export CAN_BUILD_NODE := $(CAN_BUILD_NODE)
 job/packages/go job/packages/service job/packages/test_kit: $(if $(SAN),,guide-prefix)
 $(addprefix job/,$(GUIDE_JOBS)): job/guide/%: $(if $(SAN),,guide-prefix)
-	$(RUN) $(PYTHON) tests/guides/run.py $(call page_of,$(*F)) $(filter-out .,$(*D))
+	$(RUN) $(PYTHON) tests/guides/run.py $(call page_of,$(*:released-%=%)) $(if $(filter released-%,$*),released)
 $(call pages_with,'lambda_engine') job/packages/python job/packages/python_shop: $(if $(SAN),,$(GUIDES)/python)
 $(call pages_with,'lambdainvoke-.*\.tgz') job/packages/node: $(if $(SAN),,$(if $(CAN_BUILD_NODE),node))
 
@@ -150,16 +157,6 @@ $(GUIDES)/python: $(SINGLE)/lambdainvoke.c $(GUIDES)/python-flags $(shell find e
 	    CC=false $(PIP) install --no-deps --target $@ $(PYTHON_DIST)/*.whl; \
 	else echo 'left out: the Python package for the tests, because build, cffi or setuptools is missing: make all-deps'; fi
 
-# The last release's tests of the packages run on today's packages.
-RELEASED_JOBS := $(addprefix released/,go node python python_shop)
-.PHONY: $(addprefix job/,$(RELEASED_JOBS))
-$(addprefix job/,$(RELEASED_JOBS)): job/released/%: all
-	$(RUN) sh tests/compat/tools/packages.sh $*
-job/released/go: guide-prefix
-job/released/node: export CAN_BUILD_NODE := $(CAN_BUILD_NODE)
-job/released/node: $(if $(CAN_BUILD_NODE),node)
-job/released/python job/released/python_shop: $(GUIDES)/python
-
 # ---- the targets
 
 # Many tests wait for a process, a socket or the disk, so two jobs for each processor keep the machine busy. make -jN takes precedence.
@@ -167,7 +164,7 @@ JOBS ?= $(shell echo $$((2 * $$(nproc))))
 
 # The jobs of a group, or those that T names. A name is the last part of a job's name, or all of it; "all" names every suite, "slow" the suites of
 # check-servers, and "quick" the others. "project" names PROJECT_JOBS, and "programs" the simulations, the allocation tests and the fuzzers' corpora. "integration",
-# "servers", "packages", "guides", "sanitized" and "tsan" name those groups, and "nightly" the jobs in nightly.txt. EXCEPT takes the same names.
+# "servers", "packages", "guides", "stored", "sanitized" and "tsan" name those groups, and "nightly" the jobs in nightly.txt. EXCEPT takes the same names.
 NAMED_all := $(SUITE_JOBS)
 NAMED_slow := $(filter suite/%,$(GROUP_servers))
 NAMED_quick := $(filter suite/%,$(GROUP_quick))
@@ -177,6 +174,7 @@ NAMED_integration := $(GROUP_integration)
 NAMED_servers := $(GROUP_servers)
 NAMED_packages := $(GROUP_packages)
 NAMED_guides := $(GUIDE_JOBS)
+NAMED_stored := $(STORED_FOLDER_JOBS) $(STORED_DATABASE_JOBS)
 NAMED_sanitized := $(SANITIZED_JOBS)
 NAMED_tsan := $(TSAN_JOBS)
 NAMED_nightly = $(foreach job,$(call once,nightly,sed '/^\#/d' tests/nightly.txt),\
@@ -207,7 +205,7 @@ list_group = printf '\n%s\n' '$(1)'; echo $(sort $(2)) | fold -s -w 116 | sed 's
 list_jobs = $(foreach group,$(LISTED_GROUPS),$(call list_group,T=$(group),$(NAMED_$(group)))) $(call list_group,In no group,$(UNGROUPED_JOBS))
 run_or_list = $(if $(filter list,$(T)),$(list_jobs),$(call run_jobs,$(call chosen,$(1))))
 
-.PHONY: check check-integration check-servers check-brokers check-packages check-released check-guides check-outside check-all
+.PHONY: check check-integration check-servers check-brokers check-packages check-guides check-outside check-all
 check: ## the tests that need no server; T="NAME ..." runs those, or any suites, and T=all every suite
 	+@$(call run_or_list,$(if $(T),$(GROUP_quick) $(NAMED_slow),$(filter-out $(PROJECT_JOBS),$(GROUP_quick))))
 
@@ -223,9 +221,6 @@ check-brokers: ## each source on its real server, while processes join, stop and
 
 check-packages: ## the packages for Python, Node, Debian and CMake, and the single file; T=NAME
 	+@$(call run_or_list,$(GROUP_packages))
-
-check-released: ## the last release's tests of the Python, Node and Go packages, with today's packages; T=NAME
-	+@$(call run_or_list,$(RELEASED_JOBS))
 
 check-guides: ## the commands of the README and of the guides in man/guide; T=NAME
 	+@$(call run_or_list,$(GUIDE_JOBS))

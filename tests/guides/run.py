@@ -1,5 +1,5 @@
-"""run.py PAGE [RELEASE] - does what a Markdown page says, as its reader would, and compares the output. tests/README.md describes the
-notation. With RELEASE, the page comes from that release's archive in tests/compat, and is run with today's product.
+"""run.py PAGE [released] - does what a Markdown page says, as its reader would, and compares the output. tests/README.md describes the
+notation. With `released`, the page comes from the last release's archive in tests/compat, and is run with today's product.
 
 The page runs in an empty folder, with an installed copy of the project on its paths. It has a network namespace of its own, so it can
 use the ports that readers use, and it reaches nothing but loopback.
@@ -24,7 +24,7 @@ BUILD = Path(os.environ["BUILD"]).resolve()
 VENV = Path(os.environ["VENV"]).resolve()
 PREFIX = BUILD / "guides/prefix"
 PAGE = sys.argv[1]
-RELEASE = sys.argv[2] if len(sys.argv) > 2 else None
+IS_RELEASED = sys.argv[2:] == ["released"]
 # This only ends a command that hangs. Beside other tests, OpenTofu needs minutes to verify and start its provider.
 COMMAND_TIMEOUT_S = 600
 # A `needs:` must not match this. It would skip its page when the product is broken.
@@ -42,17 +42,14 @@ def find_needs(text):
 
 
 def read_page():
-    """The text to follow. In a frozen page, the `needs:` of today's page replace those that name the product."""
-    today = Path(PAGE).read_text() if Path(PAGE).exists() else ""  # a frozen page may have no successor
-    for need in filter(PRODUCT.search, find_needs(today)):
+    """The text to follow."""
+    if IS_RELEASED:
+        with tarfile.open(Path(__file__).parent.parent / "compat/pages.tar.gz") as archive:
+            return archive.extractfile(PAGE).read().decode()
+    text = Path(PAGE).read_text()
+    for need in filter(PRODUCT.search, find_needs(text)):
         sys.exit(f"{PAGE}: {need} names the product, so a broken product would skip the page; name only the tools that it needs")
-    if not RELEASE:
-        return today
-    with tarfile.open(Path(__file__).parent.parent / "compat" / RELEASE / "source.tar.gz") as archive:
-        frozen = archive.extractfile(f"./{PAGE}").read().decode()
-    for need in filter(PRODUCT.search, find_needs(frozen)):
-        frozen = frozen.replace(need, "\n".join(find_needs(today)))
-    return frozen
+    return text
 
 
 def environment(home):
@@ -75,7 +72,7 @@ def environment(home):
 
 def pattern(lines):
     """In expected output, ... stands for any text, and a line of only ... for any number of lines."""
-    if RELEASE:  # a later release may have more faults than a frozen page has counted
+    if IS_RELEASED:  # a later release may have more faults than a frozen page has counted
         lines = [re.sub(r"\d+(?= scenarios ran)|(?<=scenario \d of )\d+", "...", line) for line in lines]
     parts = [r"(?:.*\n)*?" if line.strip() == "..." else ".*".join(map(re.escape, line.rstrip().split("..."))) + r"[ \t\r]*\n" for line in lines]
     return "".join(parts)
@@ -108,8 +105,6 @@ class Terminal:
         if not status.exists():
             self.fail(command, "it did not end", out.read_text(errors="replace"))
         output = out.read_text(errors="replace")
-        if RELEASE:  # since 0.9, a program without a logger prints this loss (REL-41)
-            output = re.sub(r"^lambdainvoke: \S+ \S+: failed for good .*\n", "", output, flags=re.M)
         return ends_line(output), int(status.read_text())
 
     def fail(self, what, wanted, got):

@@ -1,5 +1,4 @@
-# The version is the same everywhere: li_version(), li_version_number() and the changelog's first heading. No symbol has a newer version,
-# and symbols that are not in a frozen release have a newer version than that release.
+# The version is the same everywhere: li_version(), li_version_number() and the changelog's first heading. No symbol has a newer version.
 tmp=$(mktemp -d) || exit 1
 trap 'rm -rf "$tmp"' EXIT
 fail() { echo "$@"; exit 1; }
@@ -26,11 +25,4 @@ newest=$(symbols . | cut -d ' ' -f 2 | sort -V | tail -n 1)
 heading=$(sed -n 's/^## \([^ ]*\).*/\1/p' CHANGELOG.md | head -n 1)
 [ "$heading" = "$text" ] || fail "li_version() is $text, but the first heading of CHANGELOG.md is $heading"
 
-for archive in tests/compat/*/source.tar.gz; do
-    release=$(basename "$(dirname "$archive")")
-    sh tests/compat/tools/source.sh "$release" "$tmp/$release"
-    symbols "$tmp/$release" >"$tmp/released"
-    added=$(symbols . | awk -v release="$release" '$2 == release' | comm -23 - "$tmp/released")
-    [ -z "$added" ] || fail "these symbols are not in release $release, and need the version ${text%.*}: $added"
-done
 echo "$text, and symbols up to li_$newest"

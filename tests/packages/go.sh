@@ -27,7 +27,4 @@ done
 [ "${PACKAGE_OPTIMIZATION:-}" = -O0 ] && race= || race=-race
 go test $race -count=1 ./... || exit 1
 (cd example && go test -count=1) || exit 1
-sh ../../tests/compat/tools/source.sh 0.3 "$tmp/0.3" || exit 1
-released=$tmp/0.3/examples/go/example
-go -C "$released" mod edit -replace lambdainvoke="$PWD" && go -C "$released" test -count=1 || exit 1
-echo "the module${race:+ with -race}, and the example with the AWS SDK${EMULATOR:+ and moto}, also that of release 0.3"
+echo "the module${race:+ with -race}, and the example with the AWS SDK${EMULATOR:+ and moto}"

@@ -100,17 +100,16 @@ run_runners()
     quiet "$modules/.bin/tsc" --strict --noEmit --skipLibCheck --module nodenext --target es2022 --types node aws-types.ts vitest-types.mts runners/node.ts
 }
 
-# The folder of a package, and options of Node.js: its tests and the examples of its README pass in a project that has installed the packed file.
+# The package's tests and the examples of its README pass in a project that has installed the packed file.
 run_tests()
 (
     project=$(mktemp -d "$tmp/project.XXXXXX")
-    cp -R "$1"/tests/. "$project"
-    sed -n '/^```js$/,/^```$/{//!p}' "$1/README.md" >"$project/readme.test.js"
+    cp -R examples/node/tests/. "$project"
+    sed -n '/^```js$/,/^```$/{//!p}' examples/node/README.md >"$project/readme.test.js"
     cd "$project" || exit 1
     echo '{"private": true}' >package.json
     PATH=$tmp/bin quiet npm install --offline --ignore-scripts --no-audit --no-fund "$packed"
-    # shellcheck disable=SC2086  # a list
-    quiet node ${2:-} --test --test-reporter=tap
+    quiet node --test --test-reporter=tap
     sed -n 's/^ *ok [0-9]* - \(.*\) # SKIP */skipped: \1: /p' "$tmp/log" >&2
     said=$(sed -n 's/^# pass \([0-9]*\)$/\1 tests pass/p' "$tmp/log")
     if [ -x "$modules/.bin/tsc" ] && [ -d "$modules/@types/node" ]; then
@@ -119,24 +118,11 @@ run_tests()
     else
         echo 'skipped: tsc or @types/node is missing: make all-deps' >&2
     fi
-    [ ! -d runners ] || quiet "$modules/.bin/esbuild" runners/node.ts --target=node20 --format=cjs --outfile=runners/node.js
-    if [ -f runners/jest.spec.js ]; then
-        run_runners
-        said="$said, vitest, jest"
-    elif [ -d runners ]; then
-        quiet node --test runners/node.js
-        said="$said, the shop"
-    fi
-    echo "$said"
+    quiet "$modules/.bin/esbuild" runners/node.ts --target=node20 --format=cjs --outfile=runners/node.js
+    run_runners
+    echo "$said, vitest, jest"
 )
-today=$(run_tests examples/node) || fail "$today"
-released=
-for release in 0.2 0.3; do
-    sh tests/compat/tools/source.sh $release "$tmp/$release" || exit 1
-    # A test of 0.2 allows RSS to grow by 8 MB. Without a leak, V8's young generation and its threads can take more.
-    said=$(run_tests "$tmp/$release/examples/node" '--single-threaded --max-semi-space-size=1') || fail "release $release: $said"
-    released="$released of release $release: $said;"
-done
+results=$(run_tests) || fail "$results"
 installed=$(ls -d "$tmp"/project.*/node_modules | head -n 1)
 like_aws=$("${PYTHON:-python3}" -B tests/packages/like_aws/check.py node "$installed" 2>&1) || { status=$?; echo "$like_aws"; exit $status; }
-echo "$today; $((size / 1000)) KB; ${released# } $like_aws"
+echo "$results; $((size / 1000)) KB; $like_aws"

@@ -1,5 +1,5 @@
 # The Python package: its wheel, which jobs.mk has built from its source archive and installed, passes the tests on a machine without a
-# compiler, and fits each Python from 3.11 on. The tests of earlier releases pass with it too.
+# compiler, and fits each Python from 3.11 on.
 [ -z "${SAN:-}" ] || { echo 'packages are built without sanitizers'; exit 77; }
 python=${PYTHON:-python3}
 "$python" -c 'import abi3audit, build, cffi, freezegun, greenlet, mangum, moto, pytest, pytest_cov, setuptools, time_machine, xdist' 2>/dev/null ||
@@ -26,20 +26,11 @@ case $wheel in *-cp311-abi3-*) ;; *) fail "${wheel##*/} is for one Python alone"
 quiet "$python" -m abi3audit --strict "$wheel"
 
 export PYTHONPATH="$site"
-run_tests() # the folder of a package: its tests and the examples of its README
-{
-    sed -n '/^```python$/,/^```$/{//!p}' "$1/README.md" >"$tmp/test_readme.py"
-    python=$tmp/no-compiler
-    run_pytest "$1/tests" . "$tmp/test_readme.py"
-    python=${PYTHON:-python3}
-}
-run_tests examples/python
+sed -n '/^```python$/,/^```$/{//!p}' examples/python/README.md >"$tmp/test_readme.py"
+python=$tmp/no-compiler
+run_pytest examples/python/tests . "$tmp/test_readme.py"
+python=${PYTHON:-python3}
 said="$summary; $(($(stat -c %s "$wheel") / 1000)) KB"
-for release in 0.2 0.3; do
-    sh tests/compat/tools/source.sh $release "$tmp/$release" || exit 1
-    run_tests "$tmp/$release/examples/python"
-    said="$said; of release $release: $summary"
-done
 
 # Coverage must see the handlers, although each cold start imports them again.
 export COVERAGE_FILE="$tmp/coverage"

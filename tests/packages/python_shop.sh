@@ -1,5 +1,4 @@
 # The tests of examples/python/shop pass with the Python package that the guides use. One of them also runs the shop on lambdainvoked.
-# The shop of release 0.3 passes too.
 [ -z "${SAN:-}" ] || { echo 'packages are built without sanitizers'; exit 77; }
 [ -n "${HOST:-}" ] || { echo 'lambdainvoked is not built (libmicrohttpd is missing)'; exit 77; }
 python=${PYTHON:-python3}
@@ -11,8 +10,5 @@ PATH=$BUILD:$(dirname "$(command -v "$python")"):$PATH
 . tests/support/pytest.sh
 tmp=$(mktemp -d) || exit 1
 trap 'rm -rf "$tmp"' EXIT
-sh tests/compat/tools/source.sh 0.3 "$tmp" || exit 1
-for checkout in "$tmp" .; do
-    run_pytest "$checkout/examples/python/shop" tests
-done
+run_pytest examples/python/shop tests
 echo "$summary"

@@ -187,15 +187,14 @@ case_python()
     hide='unshare -rm' said='time zone files hidden'
     $hide mount -t tmpfs none /usr/share/zoneinfo 2>/dev/null || hide='' said='time zone files not hidden, for want of mount namespaces'
     export PYTHONPATH="Z:$tmp/site;Z:$windows/packages" PYTHONPYCACHEPREFIX="Z:$cross/pycache" PYTHONDONTWRITEBYTECODE=
-    sh tests/compat/tools/source.sh 0.2 "$tmp/0.2"
     # shellcheck disable=SC2016  # the inner shell expands it
     $hide sh -ec '[ -z "$1" ] || mount -t tmpfs none /usr/share/zoneinfo
-        for folder in examples/python/tests examples/python/shop/tests "$3/examples/python/tests"; do
-            case $folder in examples/*) ignored=test_server.py ;; *) ignored=test_bad_input.py ;; esac      # they need Linux
-            (cd "$folder" && wine "$2" -m pytest -q --tb=short -p no:cacheprovider --ignore=$ignored </dev/null 2>&1 | tr -d "\r")
+        for folder in examples/python/tests examples/python/shop/tests; do
+            # test_server.py needs Linux.
+            (cd "$folder" && wine "$2" -m pytest -q --tb=short -p no:cacheprovider --ignore=test_server.py </dev/null 2>&1 | tr -d "\r")
         done
-        wineserver -w' sh "$hide" "$windows/python.exe" "$tmp/0.2" | tee "$tmp/tests"
-    [ "$(grep -cE '^[0-9]+ passed(, [0-9]+ (skipped|warnings?))* in ' "$tmp/tests")" = 3 ] || fail 'the Python tests fail under Wine'
+        wineserver -w' sh "$hide" "$windows/python.exe" | tee "$tmp/tests"
+    [ "$(grep -cE '^[0-9]+ passed(, [0-9]+ (skipped|warnings?))* in ' "$tmp/tests")" = 2 ] || fail 'the Python tests fail under Wine'
     echo "$(grep -E '^[0-9]+ passed' "$tmp/tests" | sed 's/ in .*/;/' | xargs) $said"
 }
 

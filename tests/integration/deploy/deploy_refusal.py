@@ -9,7 +9,7 @@ from deploy.deploy_site import ARN, AS_SAVED, FUNCTIONS, MAPPINGS, NO_CODE, SMAL
 from deploy.deploy_state import assert_same, read_state
 from harness import TIMEOUT_S
 
-RELEASE_02 = Path(__file__).resolve().parents[2] / "compat/0.2/data"
+RELEASE_02 = Path(__file__).resolve().parents[2] / "stored/0.2"
 FILES = {"old/index.py": "OLD = 1", "new/index.py": "NEW = 1"}
 STREAM = {"Stream": resource("Kinesis::Stream", ShardCount=1)}
 TABLE = {"Table": resource("DynamoDB::Table", KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}], StreamSpecification={"StreamViewType": "NEW_IMAGE"})}

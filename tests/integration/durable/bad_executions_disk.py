@@ -17,7 +17,7 @@ from serve import BUILD, serve, skip
 from durable.turns import Turns
 
 LARGE = "x" * 300000
-OLD = pathlib.Path(__file__).resolve().parents[2] / "compat/0.1/data/written.tar.gz"
+OLD = pathlib.Path(__file__).resolve().parents[2] / "stored/0.1/written.tar.gz"
 
 
 @contextlib.contextmanager

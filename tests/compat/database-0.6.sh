@@ -1,6 +1,0 @@
-# Today's job queue opens the PostgreSQL database of release 0.6, and finishes the work that waits in it.
-release=0.6
-. "$(dirname "$0")/tools/release.sh"
-[ -e "$BUILD/liblambdainvoke-postgres.so" ] || { echo 'liblambdainvoke-postgres is not built (libpq is missing)'; exit 77; }
-compile linked jobs "$frozen/data/jobs.cc" || exit 1
-"${PYTHON:-python3}" "$frozen/data/stored.py" database "$cache/linked/jobs"
