@@ -35,7 +35,8 @@ static int32_t charge(li_durable *step, void *user)
     const li_slice line = { "\"charged\"", 9 };
 
     (void)user;
-    return append(line) == LI_DONE && li_durable_give(step, "{\"id\":9007199254740993}", LI_Z) == LI_OK ? LI_DONE : LI_FAILED;
+    return append(line) == LI_DONE && li_durable_give(step, "{\"id\":9007199254740993}", LI_Z) == LI_OK ? LI_DONE
+                                                                                                        : LI_FAILED;
 }
 
 /* After its step, "sleeps" waits for two weeks and "asks" for a callback. Both return the result of the step. */
@@ -47,7 +48,8 @@ static int32_t order(li_invocation *invocation, void *environment, void *name)
 
     (void)environment;
     if (r == LI_DONE)
-        r = strcmp(name, "sleeps") == 0 ? li_durable_wait(d, "cool-off", 14 * 24 * LI_HOUR_NS) : li_durable_callback(d, "signed", NULL, &answer);
+        r = strcmp(name, "sleeps") == 0 ? li_durable_wait(d, "cool-off", 14 * 24 * LI_HOUR_NS)
+                                        : li_durable_callback(d, "signed", NULL, &answer);
     if (r != LI_DONE)
         return r;
     return li_invocation_respond(invocation, paid.ptr, paid.len) == LI_OK ? LI_DONE : LI_FAILED;

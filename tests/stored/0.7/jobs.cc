@@ -98,7 +98,8 @@ static void read(li::engine &jobs)
     jobs.upload("inbox", "cat.jpg");
     jobs.upload("archive", "dog.jpg");
     jobs.topic("news").publish("hello");
-    wait_until([] { return n_records >= 2 && n_notices >= 3; }); // those three calls return before their events are stored
+    wait_until(
+        [] { return n_records >= 2 && n_notices >= 3; }); // those three calls return before their events are stored
     wait_for_jobs(jobs, "job");
     wait_for_jobs(jobs, "notice");
 }
