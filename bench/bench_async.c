@@ -9,7 +9,7 @@
  *                worker and the timekeeper, started and stopped; engine and function stay.
  *   in flight    GLib: WINDOW at most, by a count that its function adds to. libuv: what its loop has after UV_TURN more of
  *                them. Ours: WINDOW at most, by limits.queued_events: a batch that is refused is sent again.
- * What they leave out is ours alone: retries, time-outs, limits, destinations, records. */
+ * What they leave out is ours alone: the check of the JSON, the journal, outcomes, retries, time-outs, limits, destinations, records. */
 #include <glib.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -46,7 +46,6 @@ typedef struct ours {
     li_clock *clock;
     li_engine *engine;
     li_event_request requests[CHUNK];
-    li_invoke_options options;
     size_t chunk;
 } ours;
 
@@ -68,8 +67,6 @@ static void engine_open(ours *o, int is_threaded, size_t chunk)
 
     memset(o, 0, sizeof *o);
     o->chunk = chunk;
-    li_invoke_options_init(&o->options, sizeof o->options);
-    o->options.flags = LI_INVOKE_TRUSTED;
     for (i = 0; i < CHUNK; i++) {
         const li_event_request request = LI_EVENT_REQUEST_INIT;
 
@@ -77,7 +74,6 @@ static void engine_open(ours *o, int is_threaded, size_t chunk)
         o->requests[i].name = li_z("f");
         o->requests[i].payload.ptr = source;
         o->requests[i].payload.len = BYTES;
-        o->requests[i].options = &o->options;
     }
     if (!is_threaded && li_clock_virtual_new(NULL, NULL, &o->clock) != LI_OK)
         fail("no clock");
@@ -86,8 +82,6 @@ static void engine_open(ours *o, int is_threaded, size_t chunk)
     spec.handler = handler;
     if (li_engine_new(&o->engine, &options, NULL) != LI_OK || li_function_register(o->engine, &spec, NULL, NULL) != LI_OK)
         fail("no engine");
-    li_config_set(o->engine, "outcomes.events", 0, NULL);   /* nobody asks, nobody listens */
-    li_config_set(o->engine, "journal.lines", 0, NULL);
     li_config_set(o->engine, "limits.queued_events", WINDOW, NULL);
 }
 
@@ -314,7 +308,9 @@ static void threaded(size_t chunk, double limit)
 
 int main(void)
 {
-    memset(source, '1', sizeof source);
+    memset(source, 'x', sizeof source);
+    memcpy(source, "{\"text\":\"", 9);
+    memcpy(source + BYTES - 2, "\"}", 2);
     setenv("UV_THREADPOOL_SIZE", "1", 0);
     driven();
     threaded(CHUNK, 4);

@@ -27,8 +27,8 @@ typedef struct acceptance {
     lii_replacement replacement;
 } acceptance;
 
-/* Those of one lane together: counted, and the lane looks at its queue when they are due. */
-void lii_lane_received(lii_lane *lane, size_t n, uint64_t due_ns)
+/* Counts n new events of a lane, and makes the lane look at its queue when they are due. */
+static void note_received(lii_lane *lane, size_t n, uint64_t due_ns)
 {
     li_engine *engine = lane->engine;
 
@@ -60,7 +60,7 @@ static void count_accepted(acceptance *a)
     for (i = 0; i < a->n; i += n) {
         for (n = 1; i + n < a->n && a->lanes[i + n] == a->lanes[i]; n++)
             continue;
-        lii_lane_received(a->lanes[i], n, due > now ? due : now);
+        note_received(a->lanes[i], n, due > now ? due : now);
     }
 }
 
@@ -73,7 +73,7 @@ static LII_COLD void count_refused(acceptance *a, li_status status)
     for (i = 0; i < a->n; i++) {
         lii_outcome_forget(engine, &a->ids[i]);
         if (status == LI_E_UNKNOWN)
-            lii_lane_received(a->lanes[i], 0, a->now_ns);
+            note_received(a->lanes[i], 0, a->now_ns);
     }
     if (status != LI_E_FULL)
         return;
@@ -157,15 +157,6 @@ static void put_done(void *user, li_status status)
     }
     if (!a->is_borrowed)
         lii_free(&a->engine->allocator, a);
-}
-
-LII_COLD void lii_accept_ended(lii_lane *lane, const li_id *id, uint64_t now_ns, uint64_t due_ms, li_event_accepted on_accepted, void *user,
-                      li_status status)
-{
-    li_id ids[1] = { *id };
-    acceptance a = { lane->engine, on_accepted, user, now_ns, due_ms, 1, NULL, *id, &lane, ids, 1, NULL, 0, 0, 0, { 0 } };
-
-    put_done(&a, status);
 }
 
 /* Adds one of an event's extras, unless it is empty. A failure stays in tails->status. */
@@ -619,8 +610,6 @@ li_status lii_accept_batch(li_engine *engine, const li_event_request *requests, 
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "a batch must have 1 to 1000000 requests");
     if (lii_phase(engine) != LII_PHASE_RUNNING && lii_stop_refuses(engine, LI_EVENT))
         return lii_stopped(err);
-    if (n == 1 && lii_accept_fast(engine, requests, ids, on_accepted, user))
-        return LI_OK;
     s.engine = engine;
     status = open_batch(&s, n, lii_now_ns(engine), &few, err);
     for (i = 0; i < n && status == LI_OK; i++)

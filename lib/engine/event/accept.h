@@ -5,19 +5,13 @@
 
 #include "engine/event/lane.h"
 
-/* ---- accept.c, accept_fast.c */
+/* ---- accept.c */
 
 /* li_event_submit_batch. Unless n_queued is NULL, the caller sets it to n, and it has lost the duplicates when on_accepted is called. */
 li_status lii_accept_batch(li_engine *engine, const li_event_request *requests, size_t n, li_id *ids, size_t *n_queued,
                            li_event_accepted on_accepted, void *user, li_error *err);
 void lii_accept_wait(li_engine *engine, const uint64_t *counter, uint64_t seen); /* until on_accepted has moved the counter */
-/* Take one event by the fast path. 0: nothing has happened, accept.c is to handle it. */
-int lii_accept_fast(li_engine *engine, const li_event_request *request, li_id *id, li_event_accepted on_accepted, void *user);
-/* Tell what became of an event that a queue took at once, when it did not simply take it. */
-void lii_accept_ended(lii_lane *lane, const li_id *id, uint64_t now_ns, uint64_t due_ms, li_event_accepted on_accepted, void *user,
-                      li_status status);
 li_status lii_accept_refused(li_status status, li_error *err);     /* says why, in words for the caller; gives status */
-void lii_lane_received(lii_lane *lane, size_t n, uint64_t due_ns); /* count n more in its queue; it looks when they are due */
 /* Write the lines of a batch, in order and of one time. */
 void lii_journal_accepted(li_engine *engine, const li_id *ids, lii_lane *const *lanes, size_t n, uint64_t now_ns);
 li_status lii_fault_accepts(lii_lane *const *lanes, size_t n, li_error *err); /* LI_OK, or what a fault of the plan answers */
