@@ -174,20 +174,6 @@ li_status li_function_set_variable(li_engine *engine, const char *function, cons
 
 /* ---- other settings */
 
-/* The C++ methods of earlier releases report a wrong name with the status and the detail of the long calls. */
-static li_status find_to_configure(li_engine *engine, const char *function, li_resource *found, li_error *err)
-{
-    li_function_info info = { .size = sizeof info };
-    li_status status;
-
-    if (li_resource_find(engine, LI_RESOURCE_FUNCTION, function, found, NULL) == LI_OK)
-        return LI_OK;
-    if (!engine || !function)
-        return lii_is_null(err, "engine or function");
-    status = li_function_describe(engine, function, LI_Z, NULL, 0, &info, err);
-    return status == LI_OK ? li_resource_find(engine, LI_RESOURCE_FUNCTION, function, found, err) : status;
-}
-
 static li_status check_option_arguments(int32_t which, int64_t number, const char *target, li_error *err)
 {
     int takes_target = which == LI_OPTION_DEAD_LETTER || which == LI_OPTION_ON_SUCCESS || which == LI_OPTION_ON_FAILURE;
@@ -266,7 +252,7 @@ li_status li_function_set_option(li_engine *engine, const char *function, int32_
     li_status status = check_option_arguments(which, number, target, err);
 
     if (status == LI_OK)
-        status = find_to_configure(engine, function, &found, err);
+        status = li_resource_find(engine, LI_RESOURCE_FUNCTION, function, &found, err);
     if (status == LI_OK && which == LI_OPTION_BACKOFF_MAX_MS)
         status = join_cap_to_backoff(engine, &option, err);
     if (status == LI_OK && target && is_resource_name(engine, target)) {
@@ -292,7 +278,7 @@ li_status li_function_configure(li_engine *engine, const char *function, const l
     size_t n = 0;
 
     if (status == LI_OK)
-        status = find_to_configure(engine, function, &found, err);
+        status = li_resource_find(engine, LI_RESOURCE_FUNCTION, function, &found, err);
     if (status != LI_OK)
         return status;
     if (c.max_retries >= 0)
