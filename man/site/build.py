@@ -158,8 +158,6 @@ def convert(path: str, linked: list[str]) -> str:
     source = ROOT / path
     if re.fullmatch(r"man/.*\.[1-8]", path):
         return convert_manual_page(path)
-    if path == "CHANGELOG.md":  # old releases would crowd the guides out of the search results
-        return UNSEARCHED + convert_markdown(path, read(path), linked)
     if path.endswith(".md"):
         return convert_markdown(path, read(path), linked)
     head = f"{UNSEARCHED}# `{path}`\n\n"
