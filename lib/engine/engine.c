@@ -181,7 +181,7 @@ static li_status take_backends(li_engine *engine, li_engine_options *o, li_error
     return status == LI_OK ? take_metrics_sink(engine, &o->metrics, err) : status;
 }
 
-/* A table of an older caller, too, if it reaches to its free. */
+/* A shortened table is freed too, if it has the member free. */
 #define FREE_BACKEND(backend)                                                                                      \
     if ((backend).ops && (backend).ops->size >= offsetof(__typeof__(*(backend).ops), free) + sizeof (backend).ops->free && \
         (backend).ops->free)                                                                                       \

@@ -2,7 +2,7 @@
  *
  * Each such setting has a claim: a row of the table "declared", with the key "FUNCTION OPTION VARIABLE" and a checksum
  * of the declared value. A setting with another value has been changed by an operator, and is not pruned. Claims are
- * apart from the functions' rows, because older releases rewrite those without the members that they do not know.
+ * apart from the functions' rows, because a change through the Lambda API rewrites those.
  *
  * A claim is written before its setting, and covers both the old and the new value until that is stored too. A kill
  * between the writes therefore leaves no setting without its origin.

@@ -7,8 +7,8 @@
 #include <lambdainvoke/api.h>
 #include <lambdainvoke/trigger.h>
 
-/* The option "unsupported" of a route ends in this text if only its protection keeps it from being served. An option of
- * its own would make the route unreadable for release 0.3, in the same cluster. */
+/* The option "unsupported" of a route ends in this text if only its protection keeps it from being served. Stored routes
+ * have the text, so it must not change. */
 #define LII_OPENING_ADVICE "To serve it without protection, use --no-authorizers."
 
 static inline int lii_has_opening_advice(li_slice text)

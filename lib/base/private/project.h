@@ -17,7 +17,7 @@ typedef struct li_private_project_input {
     const char *(*find_parameter)(void *user, const char *name);
     void *user;
     const char *names;  /* the result of li_private_project_print_names for the last deployment; NULL: there is none */
-    const char *record; /* without names, what an earlier release has saved with li_stack_save; may be NULL */
+    const char *record; /* without names, a stored result of li_stack_save, from which they are migrated; may be NULL */
 } li_private_project_input;
 struct li_project_options;
 LI_API li_status li_private_project_read(const li_private_project_input *input,

@@ -53,7 +53,7 @@ typedef struct lii_scenario {
     lii_injection choices[LII_SCENARIO_FAULTS_MAX]; /* in the order of their points */
 } lii_scenario;
 
-/* A scenario that release 0.4 did not have. It runs after those that it had, so these keep their share of the budget. */
+/* A scenario with an extra point or a variant of a fault. It runs after the others, so that those keep their share of the budget. */
 typedef struct lii_later_scenario {
     lii_scenario scenario;
     li_id reader;

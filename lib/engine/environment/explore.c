@@ -197,7 +197,7 @@ static void note_write(li_invocation *inv, uint32_t possible)
                           &inv->id);
 }
 
-/* Overlapping deliveries take turns at their calls. They do not at an extra point, so that a token of 0.4 gives the same order. */
+/* Overlapping deliveries take turns at their calls. They do not at an extra point, so that a stored token replays the same order. */
 static int must_pause(li_invocation *inv, uint32_t possible)
 {
     int leads = inv->delivery & LII_DELIVERY_LEADS;

@@ -5,8 +5,8 @@
  * event, counts toward limits.queued_events, and holds no lease while it waits. Its body is the entry's payload, its
  * other members are in the tail, and system_failures counts its attempts.
  *
- * Each destination has a lane of its own. No function can have the name of such a lane, so earlier releases leave it
- * alone. Only one worker at a time sends the records of a lane, because a destination may block. */
+ * Each destination has a lane of its own. No function can have the name of such a lane. Only one worker at a time
+ * sends the records of a lane, because a destination may block. */
 #include <stddef.h>
 #include <stdio.h>
 

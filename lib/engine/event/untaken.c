@@ -1,7 +1,7 @@
 /* untaken.c - the due events of poll mode that no caller has taken yet.
  *
- * Up to release 0.5, such events had started, as far as their function's concurrency allowed. Released programs rely on
- * two effects of that: li_engine_external counts them, and callers can still take them during li_engine_stop. */
+ * Such an event has not started. As far as its function's concurrency allows, li_engine_external counts it nevertheless, and
+ * callers can still take it during li_engine_stop. Otherwise a loop in poll mode would end before it has run its events. */
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
 

@@ -14,7 +14,7 @@ enum {
     LII_EXPLORE_STALE_READ = 1 << 13,
     LII_EXPLORE_LATE_DUPLICATE = 1 << 14,
     LII_EXPLORE_TOPIC_DUPLICATE = 1 << 15,
-    LII_EXPLORE_PARTIAL_ENTRY = 1 << 16, /* LI_EXPLORE_ENTRY_ERROR where release 0.4 did not inject it */
+    LII_EXPLORE_PARTIAL_ENTRY = 1 << 16, /* LI_EXPLORE_ENTRY_ERROR at the calls that only partial_failure covers */
     LII_EXPLORE_CANCELLED = 1 << 17,     /* a transaction */
     LII_EXPLORE_FUNCTION_ERROR = 1 << 18,
     LII_EXPLORE_HTTP_CRASH = 1 << 19,
@@ -25,7 +25,7 @@ enum {
     LII_EXPLORE_STALE_ALL_CHECK = 1 << 24,
     LII_EXPLORE_STALE_READS = LII_EXPLORE_STALE_READ | LII_EXPLORE_STALE_ALL,
     LII_EXPLORE_STALE_CHECKS = LII_EXPLORE_STALE_CHECK | LII_EXPLORE_STALE_ALL_CHECK,
-    LII_EXPLORE_EXTRA = 1 << 30 /* no fault: release 0.4 did not have this point, so its tokens do not count it */
+    LII_EXPLORE_EXTRA = 1 << 30 /* no fault: tokens number this point apart, so that stored ones keep their meaning */
 };
 /* Flags of a call that delivers a batch, which only an engine that explores accepts. */
 enum {

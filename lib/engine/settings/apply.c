@@ -97,8 +97,8 @@ static int has_new_code_locked(const row_change *c)
             (uint64_t)lii_row_integer(&c->row, "published", 0) <= function->locked.n_published);
 }
 
-/* A consumer belongs to its process. It keeps its function when another process removes that, as release 0.7 does with
- * its own consumer, or binds it differently. */
+/* A consumer belongs to its process. It keeps its function when another process removes that, or binds it
+ * differently. */
 static int has_consumer(const li_function *function)
 {
     return atomic_load(&function->pacer) != NULL;

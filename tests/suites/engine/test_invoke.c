@@ -54,7 +54,7 @@ static void forget_answer(void *user, li_status status, const li_invoke_result *
     (void)user, (void)status, (void)given, (void)why;
 }
 
-/* It is not promised, but handlers of 0.1 have counted on it. */
+/* It is not promised, but a handler that reads its payload as a C string must not run past its end. */
 START_TEST(test_a_nul_stands_behind_the_payload_of_a_call_that_goes_on_by_itself)
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;

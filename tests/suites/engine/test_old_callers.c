@@ -1,5 +1,5 @@
-/* test_old_callers.c - a struct that begins with its size is filled as far as its caller knows it: one that was
- * compiled with an older header has less room, and what lies behind is somebody else's. */
+/* test_old_callers.c - a struct that begins with its size is filled as far as its caller knows it: a binding
+ * may declare only the first members, and the memory behind them is not ours. */
 #define TIMEOUT_MS 30000
 #include <lambdainvoke/pattern.h>
 #include <lambdainvoke/services.h>
@@ -267,7 +267,7 @@ static li_status count_queue(void *out)
 INITS(INIT)
 #define INIT_ROW(type) { #type "_init", 8, sizeof(type), init_##type },
 
-/* least: the smallest size that the function can work with. What owns memory is as large as in version 0.1. */
+/* least: the smallest size that the function can work with. A struct that owns memory must reach to those members. */
 static const struct {
     const char *name;
     size_t least, size;
