@@ -378,12 +378,6 @@ static void fill_guard(lii_pg *q, lii_pg_call *call, const lii_pg_guard *guard)
     lii_pg_add_number(call, q->ttl_ms);
 }
 
-/* Older tables lack mark_writer(). A write that may overwrite stays unmarked there, so its host reads it again. */
-static int needs_guard(lii_pg *q, const lii_pg_guard *guard)
-{
-    return guard->writer && (!guard->may_overwrite || q->version >= LII_PG_HAS_FAILURE);
-}
-
 static li_status add_settings(lii_pg *q, lii_pg_batch *b)
 {
     lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_WRITE);
@@ -395,7 +389,7 @@ static li_status add_settings(lii_pg *q, lii_pg_batch *b)
 
     if (!r)
         return LI_OK;
-    guard = needs_guard(q, &r->guard) ? &b->calls[b->n_calls++] : NULL;
+    guard = r->guard.writer ? &b->calls[b->n_calls++] : NULL;
     a = begin_call(q, b, LII_PG_SETTINGS, OF_SETTINGS, "bbbnn");
     for (; r; r = lii_pg_next_of(r->next, LII_PG_A_WRITE))
         for (i = 0; r->first == r->n && i < r->n; i++, n++) {
@@ -453,8 +447,6 @@ static li_status add_failures(lii_pg *q, lii_pg_batch *b)
 {
     lii_buf *a = NULL;
 
-    if (q->version < LII_PG_HAS_FAILURE)
-        return LI_OK;
     for (const lii_pg_event *e = b->changes; e; e = e->next) {
         if (e->failure.state == 0)
             continue;

@@ -1,4 +1,5 @@
-/* export.c - exports the contents of the database as JSON lines, while hosts go on using it. */
+/* export.c - exports the contents of the database as JSON lines, while hosts go on using it. It reads every
+ * version of the tables, and upgrades none. */
 #include <string.h>
 
 #include "base/format/lines.h"
@@ -115,7 +116,7 @@ li_status li_postgres_export(const char *uri, size_t uri_len,
     status = each_event(&x, err);
     if (status == LI_OK)
         status = each_setting(&x, err);
-    if (status == LI_OK)
+    if (status == LI_OK && x.q->version >= LII_PG_HAS_MESSAGES)
         status = lii_pg_messages_export(x.q, one_message, &x, err);
     lii_buf_fini(&x.line);
     lii_pg_release(x.q);

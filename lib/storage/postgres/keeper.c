@@ -400,7 +400,6 @@ void lii_pg_beat(lii_pg *q)
     if (has_keeper && q->keeping.obstacle_ms == 0)
         lii_pg_reconcile(q);
     lii_pg_raise_oldest(q);
-    lii_pg_refresh_version(q);
     if (has_keeper)
         lii_pg_vacuum(q);
     else

@@ -84,8 +84,6 @@ li_status lii_pg_find_unique(void *self, const char *lane, li_slice key, li_id *
     lii_pg_call call;
     li_status status;
 
-    if (q->version < LII_PG_HAS_UNIQUE)
-        return LI_E_NOT_FOUND;
     lii_pg_call_init(&call, LII_PG_FIND_UNIQUE);
     lii_pg_add_bytes(&call, lane, strlen(lane));
     lii_pg_add_bytes(&call, key.ptr, key.len);

@@ -11,8 +11,8 @@ enum {
     PASSES_MOST = 20     /* over a queue whose rows other transactions have locked */
 };
 
-/* The statements of a receive's transaction. The SQL functions do not return how many messages they delete, and are
- * shared with older releases. So the expired messages are counted by the server's statistics before and after. The
+/* The statements of a receive's transaction. The SQL functions do not return how many messages they delete, and
+ * changing them needs a new version of the schema. So the expired messages are counted by the server's statistics before and after. The
  * exhausted ones move to the queue EXHAUSTED, which the last statement empties, so no other transaction sees them. */
 enum { AT_BEFORE, AT_RECEIVE, AT_AFTER, AT_EXHAUSTED, CALLS_MOST };
 #define EXHAUSTED "(exhausted)" /* no queue can have this name */

@@ -1,5 +1,5 @@
 /* message_rows.c - converts between shared messages and the rows of the table "message", in which a single server
- * stores its local queues (backend/queue/local_message.c). A cluster has such rows from servers of release 0.2 and from
+ * stores its local queues (backend/queue/local_message.c). A cluster has such rows from tables of version 2 and from
  * `queue import`, and adopts them once their owner is gone. `queue export` writes shared messages in that format, and
  * the engine reads every message in it.
  *

@@ -2,13 +2,12 @@
  *
  * A success leaves no row, which keeps the usual case cheap. Every other end leaves one in the table `failure`, in the
  * transaction that deletes the event. An event that is in neither table has therefore succeeded, unless that table has
- * lost rows since the event was accepted. Tables that were not upgraded lack it, so an ended event is unknown there. */
+ * lost rows since the event was accepted. */
 #include "storage/postgres/postgres.h"
 
 li_status lii_pg_find(void *self, uint32_t number, const li_id *id, uint64_t accepted_ms, li_outcome *outcome)
 {
     lii_pg *q = self;
-    int has_failures = q->version >= LII_PG_HAS_FAILURE;
     PGresult *result = NULL;
     uint64_t least_ms, most_ms;
     lii_pg_call call;
@@ -18,13 +17,11 @@ li_status lii_pg_find(void *self, uint32_t number, const li_id *id, uint64_t acc
     if (lii_pg_is_held(q, id))
         return LI_OK;
     lii_pg_db_range(q, accepted_ms, &least_ms, &most_ms);
-    lii_pg_call_init(&call, has_failures ? LII_PG_OUTCOME : LII_PG_OLD_OUTCOME);
+    lii_pg_call_init(&call, LII_PG_OUTCOME);
     lii_pg_add_bytes(&call, id->bytes, sizeof id->bytes);
     lii_pg_add_number(&call, lii_pg_id_of_lane(q, number));
-    if (has_failures) {
-        lii_pg_add_number(&call, least_ms);
-        lii_pg_add_number(&call, most_ms);
-    }
+    lii_pg_add_number(&call, least_ms);
+    lii_pg_add_number(&call, most_ms);
     pthread_mutex_lock(&q->take.lock);
     status = lii_pg_ask_free(q, &call, &result);
     pthread_mutex_unlock(&q->take.lock);

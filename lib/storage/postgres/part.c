@@ -412,20 +412,25 @@ static li_status open_uri(li_slice uri, const li_allocator *allocator, li_queue 
     return LI_OK;
 }
 
+/* A visit does not upgrade the tables, because a command must not change what running programs depend on. */
+static li_status begin_visit(lii_pg *q, li_error *err)
+{
+    if (q->version < LII_PG_SCHEMA)
+        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL,
+                         "the tables have the old schema version %d; start a newer program to upgrade them, or run the "
+                         "SQL of: lambdainvoke queue schema",
+                         q->version);
+    return begin(q, err);
+}
+
 li_status li_private_postgres_visit(const char *uri, li_queue *queue, li_store *store, li_error *err)
 {
     lii_pg *q = NULL;
-    uint32_t version;
-    li_status status = li_private_postgres_peek(uri, "", NULL, NULL, &version, err);
+    li_status status = lii_pg_open(lii_piece(uri, strlen(uri)), NULL, 0, &q, err);
 
-    if (status == LI_OK && version > 0 && version < LII_PG_USABLE)
-        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL,
-                         "the tables have the old schema version %u; start a newer program to upgrade them", version);
-    if (status == LI_OK)
-        status = lii_pg_open(lii_piece(uri, strlen(uri)), NULL, 0, &q, err);
     if (!q)
         return status;
-    status = begin(q, err);
+    status = begin_visit(q, err);
     if (status != LI_OK) {
         destroy(q);
         return lii_redact_error(err, status, lii_slice(uri, LI_Z));

@@ -58,11 +58,8 @@
 
 enum {
     LII_PG_SCHEMA = 7,      /* the current version of the schema */
-    LII_PG_USABLE = 3,      /* the lowest version that a host or an export can use without an upgrade */
-    LII_PG_HAS_UNIQUE = 4,  /* the first version with unique keys */
-    LII_PG_HAS_FAILURE = 5, /* the first version with the table failure and with mark_writer() */
-    LII_PG_HAS_REPLACE = 6, /* the first version whose put_unique() applies LI_TAIL_REPLACE */
-    LII_PG_OLDEST = 3,      /* the lowest version whose hosts leave these tables intact */
+    LII_PG_OLDEST = 7,      /* the lowest version of the hosts that may share these tables */
+    LII_PG_HAS_MESSAGES = 3, /* the first version with tables for the messages of local queues */
     LII_PG_HOST_SHIFT = 40, /* the host's number begins at this bit of a lease */
     LII_PG_BATCH = 4096,    /* the limit for events, and for changes, in one transaction */
     LII_PG_BATCH_BYTES = 8 << 20,
@@ -93,12 +90,11 @@ enum {
     X(SESSION) X(KEEPALIVE) X(OPTIONS) X(QUICKLY) X(FENCE) X(LOOK_UP) X(LOCK_TIMEOUT) X(USUAL_TIMEOUT) X(NEW_LANES) X(NEW_BATCH) X(PUT) X(PUT_KEYED) X(KNOWN_KEYS) X(PUT_UNIQUE) X(PUT_RUNS) X(KNOWN_UNIQUE) X(RESOLVE) X(END) X(DELAY) X(ASIDE) X(SETTINGS) X(APPEND) X(APPENDED) X(CHANGED) X(FORGET_CHANGES) X(INHERIT) X(OWNER) \
     X(LANE) X(LANES) X(COUNTS) X(FEW_COUNTS) X(OLD_KEYS) X(TELL_KEYS) X(TAKE) X(TAKE_ID) X(FIND_ID) X(LOCATE) X(FUNCTION_LANES) X(COUNT_LANE) X(NEXT_DUE) X(EACH) X(START) X(INTERRUPT) \
     X(GET) X(ROWS) X(LIVES) X(HOST) X(HOST_OF_NAME) X(BEAT) X(HOSTS) X(GONE) X(LEAVE) X(DUE_LANES) X(FORGET_HOSTS) X(CREDITS) X(BORROW) X(WANT) X(GIVE_BACK) \
-    X(NEWS) X(LISTEN) X(NOTIFY) X(FAILURES) X(OUTCOME) X(OLD_OUTCOME) X(VERSION) X(WRITER) X(FORGET_BATCHES) X(UNTRIED) X(SET_DUE) \
+    X(NEWS) X(LISTEN) X(NOTIFY) X(FAILURES) X(OUTCOME) X(WRITER) X(FORGET_BATCHES) X(UNTRIED) X(SET_DUE) \
     X(SAFETY) X(CLUSTER) X(HEALTH) X(VACUUM) X(EXPORT) X(EXPORT_SETTINGS) \
     X(LAST_CHANGE) X(NEW_CHANGES) X(ALL_SETTINGS) X(GUARD) X(LOCK) X(RENEW_LOCK) X(UNLOCK) X(RAISE_OLDEST) \
     X(COUNT_STATES) X(LIST_NEW) X(LIST_RETRYING) X(LIST_RUNNING) X(GET_EVENT) X(COUNT_FAILED) X(LIST_FAILED) \
     X(FIND_UNIQUE) X(COUNT_ASIDE) X(LIST_ASIDE) X(REMOVE_ASIDE) X(FREE_STRANDED) X(SUPERSEDED) X(AWAIT_TABLES) \
-    X(OLD_TAKE) X(OLD_SUPERSEDED) \
     X(OBSTACLE) X(LOCKED_ROWS) X(EXCUSE)
 #define LII_PG_SQL_ENUM(name) LII_PG_##name,
 enum { LII_PG_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_MESSAGE_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_N_SQL };
@@ -373,8 +369,8 @@ struct lii_pg {
         atomic_ullong dead_rows;
         atomic_ullong snapshot_s;
     } told;
-    atomic_int version;    /* of the tables; the keeper reads it again while it is below LII_PG_SCHEMA */
-    char why_old[400];     /* the warning about tables that could not be upgraded; "": they are up to date */
+    int version; /* of the tables at open; only an export goes on if it is below LII_PG_SCHEMA */
+    int has_powerless_triggers; /* their functions belong to a role that may not write the tables */
     atomic_int is_changed; /* another host has changed settings since we read them */
     uint64_t seen_change;  /* meta.changed when we read them */
     uint64_t owner;        /* our row in the table `batch` at open; it owns the rows that this host keeps in memory */
@@ -510,7 +506,7 @@ struct lii_pg {
         uint64_t n_used_lanes; /* lanes in which the last count found events */
         uint64_t forgot_ms;
         uint64_t n_beats;        /* the counter in our row, at the last heartbeat */
-        int has_raised_oldest;   /* older releases are locked out */
+        int has_raised_oldest;   /* hosts below LII_PG_OLDEST are locked out */
         uint64_t last_lane;      /* the highest lane ID that we know */
         uint64_t counted_lane;   /* last_lane at the last count */
         uint64_t vacuumed;       /* locked.moves when the table was last vacuumed */
@@ -619,7 +615,8 @@ int lii_pg_sql_make(lii_pg *q);                           /* builds all statemen
 
 /* ---- tables.c */
 li_status lii_pg_schema_name(li_slice name, char quoted[68], li_error *err);
-/* Checks that the tables are lambdainvoke's. With may_make, it creates or upgrades them. */
+/* Checks that the tables are lambdainvoke's. With may_make, it creates or upgrades them, and fails if it cannot.
+ * Without it, the tables stay as they are, and q->version may be below LII_PG_SCHEMA. */
 li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err);
 
 /* ---- batch.c */

@@ -126,18 +126,6 @@ static void ask_to_put_locked(lii_pg *q, lii_pg_request *r)
     lii_pg_ask_locked(q, r);
 }
 
-static int has_tag(const li_queue_event *event, uint16_t tag)
-{
-    return lii_tail_seek(event->tail, event->header.tail_len, tag).len > 0;
-}
-
-static li_status needs_newer_tables(const lii_pg *q, const char *feature, li_error *err)
-{
-    return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_BACKEND_METHOD, "unique_key", LI_Z,
-                    "%s: %s need newer tables; as their owner, run the SQL of: lambdainvoke queue schema", q->place,
-                    feature);
-}
-
 static li_status queue_put(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user,
                            li_error *err)
 {
@@ -151,10 +139,6 @@ static li_status queue_put(void *self, const li_queue_event *events, size_t n, l
         if ((uint64_t)events[i].header.payload_len + events[i].header.tail_len > MAX_BYTES)
             return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_EVENT_SIZE, NULL, 0,
                             "an event stored in PostgreSQL must have at most %d bytes", MAX_BYTES);
-        if (q->version < LII_PG_HAS_UNIQUE && has_tag(&events[i], LI_TAIL_UNIQUE_KEY))
-            return needs_newer_tables(q, "unique keys", err);
-        if (q->version < LII_PG_HAS_REPLACE && has_tag(&events[i], LI_TAIL_REPLACE))
-            return needs_newer_tables(q, "sends that replace a job", err);
         bytes += (uint64_t)events[i].header.payload_len + events[i].header.tail_len;
     }
     r = copy_events(q, events, n, bytes);
@@ -499,8 +483,10 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
         return status;
     }
     tell_safety(q);
-    if (q->why_old[0])
-        lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL, q->why_old);
+    if (q->has_powerless_triggers)
+        lii_pg_note(q, LI_QUEUE_NOTE_WARNING, NULL, NULL,
+                    "the functions of the triggers belong to another role that may not write the tables, so sends with "
+                    "a key can fail; as the owner of the schema, run the SQL of: lambdainvoke queue schema");
     if (q->sharing) {
         q->sharing->ops = &sharing_ops;
         q->sharing->self = q;

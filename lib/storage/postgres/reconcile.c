@@ -140,7 +140,6 @@ static void compare_if_due(lii_pg *q, int sql, lii_pg_comparison *comparison)
 void lii_pg_reconcile(lii_pg *q)
 {
     int has_gap = atomic_exchange(&q->has_gap, 0);
-    int superseded_sql = q->version >= LII_PG_HAS_REPLACE ? LII_PG_SUPERSEDED : LII_PG_OLD_SUPERSEDED;
     int has_taken, is_down;
 
     pthread_mutex_lock(&q->lock);
@@ -153,6 +152,6 @@ void lii_pg_reconcile(lii_pg *q)
     }
     if (is_down)
         return;
-    compare_if_due(q, superseded_sql, &q->keeping.superseded);
+    compare_if_due(q, LII_PG_SUPERSEDED, &q->keeping.superseded);
     compare_if_due(q, LII_PG_FREE_STRANDED, &q->keeping.stranded);
 }

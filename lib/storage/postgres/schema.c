@@ -150,7 +150,7 @@ static const char *const texts[LII_PG_N_SQL] = {
         "FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::bytea[]) AS r (key, lease, outcome, record) "
         "WHERE e.key = ANY($1::bigint[]) AND e.key = r.key AND e.lease = r.lease RETURNING e.key",
     [LII_PG_END] = "DELETE FROM @.event WHERE key = ANY($1::bigint[]) AND lease = ANY($2::bigint[])",
-    /* While the outcome is 0, the column record has the last error. Older releases ignore it then. */
+    /* While the outcome is 0, the column record has the last error. */
     [LII_PG_DELAY] = "UPDATE @.event e SET " NEW_DUE(
         "d.due") ", starts = d.starts, failures = d.failures, throttles = d.throttles, lost = d.lost, "
                  "is_entered = false, lease = 0, record = CASE e.outcome WHEN 0 THEN coalesce(d.error, e.record) ELSE e.record END "
@@ -220,7 +220,6 @@ static const char *const texts[LII_PG_N_SQL] = {
         "SELECT lane::bigint, key, id, accepted FROM @.idempotency WHERE accepted >= $1::bigint ORDER BY accepted",
     [LII_PG_TAKE] = TAKE_DUE
     ", CASE WHEN successor IS NOT NULL THEN (SELECT s.key FROM @.event s WHERE s.key = event.successor) END",
-    [LII_PG_OLD_TAKE] = TAKE_DUE, /* for tables without that column */
     [LII_PG_TAKE_ID] = "UPDATE @.event SET lease = $1::bigint, " COUNT_LOST(
         "$4") ", "
               "is_entered = false WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane + 0 = $2::bigint AND key = $3::bigint "
@@ -256,7 +255,6 @@ static const char *const texts[LII_PG_N_SQL] = {
     /* Another host may have dropped the event for its successor. 12 is LI_DROP_REPLACED. */
     [LII_PG_SUPERSEDED] = LOST_LEASES " UNION ALL " HELD_LEASES
                                       "JOIN @.failure f USING (id) WHERE h.slot > 0 AND f.reason = 12",
-    [LII_PG_OLD_SUPERSEDED] = LOST_LEASES, /* for tables without successors */
     /* $3 has the starts before this lease. Subtracting 1 would be wrong at 255, where the count stops. An event with an
      * outcome has finished its attempt. A durable execution has no attempts to save, and its start tells the next host to
      * stay on the version of its first invocation (DUR-4). */
@@ -412,7 +410,7 @@ static const char *const texts[LII_PG_N_SQL] = {
         "WHERE number <= (SELECT max(number) FROM f) - " MAX_FAILURES " FOR UPDATE SKIP LOCKED))",
     /* The state, condition, drop reason and starts of the event $1 of lane $2, which was accepted between $3 and $4. The
      * numbers are those of event.h. An event is either still due when it was accepted, or in the index event_moved.
-     * Release 0.4 does not write the table failure, but may have kept the event among the failed ones. */
+     * An event that is stored among the failed ones may have no row in the table failure, for example after an import. */
     [LII_PG_OUTCOME] =
         "SELECT state::bigint, condition::bigint, reason::bigint, starts::bigint FROM ("
         "SELECT 1 AS rank, CASE WHEN " IS_FREE(
@@ -424,11 +422,6 @@ static const char *const texts[LII_PG_N_SQL] = {
                   "UNION ALL SELECT 3, 5, 0, 0, 0 FROM @.setting WHERE tab = 'failed' AND key = convert_to($1::uuid::text, 'UTF8') "
                   "UNION ALL SELECT 4, 3, 1, 0, 1 WHERE coalesce((SELECT max(number) FROM @.failure), 0) <= " MAX_FAILURES
                   " OR (SELECT at FROM @.failure ORDER BY number LIMIT 1) < $3::bigint) AS known ORDER BY rank LIMIT 1",
-    /* The same for tables without `failure`, which do not tell how an event has ended. $3 and $4 are IS_FREE's. */
-    [LII_PG_OLD_OUTCOME] =
-        "SELECT 2 - " IS_FREE("$3", "$4") "::int::bigint, 0::bigint, 0::bigint, starts::bigint "
-                                          "FROM @.event WHERE lane = $2::bigint AND id = $1::uuid LIMIT 1",
-    [LII_PG_VERSION] = "SELECT version::bigint FROM @.meta",
     /* Each start of a process adds a row. One whose host has been forgotten is kept for a week, in case it returns. */
     [LII_PG_FORGET_BATCHES] =
         "DELETE FROM @.batch WHERE id = ANY(ARRAY(SELECT id FROM @.batch b WHERE at < now() - interval '7 days' "

@@ -10,8 +10,7 @@
 
 /* event_due is a partial index, although no lane is NULL, so that only statements which name a lane can use it. After
  * the table was vacuumed while empty, the planner takes both indexes for equally cheap, and would scan all of event_due
- * for each key that it looks up. Tables of release 0.2 have a whole index, which this replaces. Hosts of 0.2 use either
- * form, so the version stays the same. */
+ * for each key that it looks up. Tables of release 0.2 have a whole index, which this replaces. */
 static const char partial_index[] =
     "DO $$ BEGIN\n"
     "    IF EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass('@.event_due') AND indpred IS NULL) THEN\n"
@@ -20,9 +19,7 @@ static const char partial_index[] =
     "    END IF;\n"
     "END $$;\n";
 
-/* The log of changes to settings, which follow.c reads. Triggers write it, so it also has the changes of release 0.2
- * and of an import. Hosts of 0.2 look at meta.changed instead, and replace their engine when it moves; what a host
- * writes while it starts leaves that alone.
+/* The log of changes to settings, which follow.c reads. Triggers write it, so it also has the changes of an import.
  *
  * All writers lock the row of meta first, so revisions are committed in order. The log keeps the last 10,000 of
  * them. */
@@ -216,9 +213,9 @@ static const char mark_writer[] =
  *
  * A waiting event is changed in place. Its `accepted` then differs from its `due`, so that event_moved finds it. A leased
  * one gives its key to the new event, which is parked in the far future. The triggers release that successor when the
- * lease ends, and drop a predecessor that would be retried. All of this therefore also works if an older release runs
- * either event. A parked event that is removed gives the key back. An event with a request to cancel counts as leased,
- * because that request would also drop the new payload. The numbers in `failure` are LI_EVENT_DROPPED and LI_DROP_REPLACED.
+ * lease ends, and drop a predecessor that would be retried. A parked event that is removed gives the key back.
+ * An event with a request to cancel counts as leased, because that request would also drop the new payload.
+ * The numbers in `failure` are LI_EVENT_DROPPED and LI_DROP_REPLACED.
  *
  * No trigger fires when a host dies. The engine that takes such a predecessor next gives it back, which drops it (engine/event/lease.c). */
 static const char replacing[] =
@@ -292,7 +289,7 @@ static const char replacing[] =
 #define AS_OWNER "SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off"
 
 /* An event whose key belongs to a cancelled one becomes its successor, as if it replaced it. Triggers do this, so that it
- * holds for submit() and for older releases too.
+ * holds for submit() too.
  *
  * The application's transaction must not lock the cancelled event for long, because its worker's commits would wait. So an
  * event of submit(), which has no sum, is stored without its key, and takes that from its tail at the commit. If another
@@ -365,8 +362,8 @@ static const char drop_stray_definers[] = "DO $$ BEGIN\n"
 static const char retrying_index[] =
     "CREATE INDEX IF NOT EXISTS event_retrying ON @.event (lane, due, key) WHERE failures > 0;\n";
 
-/* For jobs.c, which is only slower without it. PostgreSQL keeps it up to date for older releases too. The condition spares
- * a start the lock that even CREATE INDEX IF NOT EXISTS takes. */
+/* For jobs.c, which is only slower without it. The condition spares a start the lock that even
+ * CREATE INDEX IF NOT EXISTS takes. */
 static const char failed_index[] =
     "DO $$ BEGIN\n"
     "    IF to_regclass('@.setting_failed') IS NULL THEN\n"
@@ -526,28 +523,7 @@ static li_status look(lii_pg *q, int *version, int *oldest, li_error *err)
     return status;
 }
 
-static int version_needed_by(int statement)
-{
-    switch (statement) {
-    case LII_PG_PUT_UNIQUE:
-    case LII_PG_PUT_RUNS:
-    case LII_PG_KNOWN_UNIQUE:
-    case LII_PG_FIND_UNIQUE:
-        return LII_PG_HAS_UNIQUE;
-    case LII_PG_FAILURES:
-    case LII_PG_OUTCOME:
-    case LII_PG_WRITER:
-        return LII_PG_HAS_FAILURE;
-    case LII_PG_TAKE:
-    case LII_PG_SUPERSEDED:
-        return LII_PG_HAS_REPLACE;
-    default:
-        return LII_PG_USABLE;
-    }
-}
-
-/* Lets PostgreSQL parse each statement that this version of the tables supports, which finds a missing column, table
- * or function. */
+/* Lets PostgreSQL parse each statement, which finds a missing column, table or function. */
 static li_status try_statements(lii_pg *q, li_error *err)
 {
     li_status status = LI_OK;
@@ -556,8 +532,6 @@ static li_status try_statements(lii_pg *q, li_error *err)
     int i;
 
     for (i = 0; status == LI_OK && i < LII_PG_N_SQL; i++) {
-        if (q->version < version_needed_by(i))
-            continue;
         result = PQprepare(q->commit.conn, "", q->sql[i], 0, NULL);
         state = result ? PQresultErrorField(result, PG_DIAG_SQLSTATE) : NULL;
         if (PQresultStatus(result) != PGRES_COMMAND_OK) {
@@ -668,11 +642,7 @@ static void repair_definers(lii_pg *q)
     try_repair(q, (const char *const[]){ secure_definers, NULL });
     if (has_rows(q, "SELECT " STRAY_DEFINERS " AND pg_has_role(c.relowner, 'USAGE')"))
         try_repair(q, (const char *const[]){ drop_stray_definers, after_cancel, secure_definers, NULL });
-    if (!q->why_old[0] && has_rows(q, powerless))
-        snprintf(
-            q->why_old, sizeof q->why_old,
-            "the functions of the triggers belong to another role that may not write the tables, so sends with a key "
-            "can fail; as the owner of the schema, run the SQL of: lambdainvoke queue schema");
+    q->has_powerless_triggers = has_rows(q, powerless);
 }
 
 /* Names the session that has most likely blocked an upgrade: the oldest that has a lock on one of the tables. A role
@@ -694,51 +664,35 @@ static void name_blocker(lii_pg *q, char *out, size_t size)
     lii_free(&q->allocator, sql);
 }
 
-/* Prepares the warning of a host that runs on older tables. */
-static void keep_old_tables(lii_pg *q, const char *why)
+/* Adds the cause and the remedy to the error of an upgrade, if a lock or a missing permission has prevented it. */
+static li_status explain_failed_upgrade(lii_pg *q, const li_error *failure, li_error *err)
 {
-    const char *lost = "sends that follow a cancelled job with their key";
-
-    if (q->version < LII_PG_HAS_REPLACE)
-        lost = "sends that replace a job";
-    if (q->version < LII_PG_HAS_FAILURE)
-        lost = "outcomes of other processes' events and sends that replace a job";
-    if (q->version < LII_PG_HAS_UNIQUE)
-        lost = "unique keys and outcomes of other processes' events";
-    snprintf(q->why_old, sizeof q->why_old, "the tables stay at version %d, without %s, because %s", (int)q->version,
-             lost, why);
-}
-
-/* Also returns LI_OK if a permission or a lock prevents the upgrade of tables that are usable as they are. */
-static li_status upgrade(lii_pg *q, int wanted, li_error *err)
-{
-    char why[280] = "the role may not alter them; as their owner, run the SQL of: lambdainvoke queue schema";
-    li_error failure = LI_ERROR_INIT;
-    li_status status = LI_OK;
     char blocker[170];
 
-    while (status == LI_OK && q->version < wanted) {
-        status = bring_up_to(q, q->version + 1, &failure);
-        if (status == LI_OK)
-            q->version++;
-    }
-    if (status == LI_OK)
-        return LI_OK;
-    if (status == LI_E_BUSY) {
+    if (failure->status == LI_E_BUSY) {
         name_blocker(q, blocker, sizeof blocker);
-        snprintf(
-            why, sizeof why,
-            "%s has locked them; start again when its transaction has ended, or run the SQL of: lambdainvoke queue schema",
-            blocker);
+        return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0,
+                        "%s: cannot upgrade the tables, because %s has locked them; start again when its transaction "
+                        "has ended, or run the SQL of: lambdainvoke queue schema",
+                        q->place, blocker);
     }
-    if (q->version >= LII_PG_USABLE && (status == LI_E_BUSY || status == LI_E_DENIED)) {
-        keep_old_tables(q, why);
-        return LI_OK;
-    }
-    if (status == LI_E_BUSY)
-        return lii_fail(err, LI_E_IO, LI_DETAIL_NONE, NULL, 0, "%s: cannot upgrade the tables, because %s", q->place,
-                        why);
-    return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s", failure.text);
+    if (failure->status == LI_E_DENIED && q->version > 0)
+        return lii_fail(err, LI_E_DENIED, LI_DETAIL_NONE, NULL, 0,
+                        "%s: cannot upgrade the tables from version %d, because the role may not alter them; as their "
+                        "owner, run the SQL of: lambdainvoke queue schema",
+                        q->place, q->version);
+    return lii_fail(err, failure->status, LI_DETAIL_NONE, NULL, 0, "%s", failure->text);
+}
+
+/* Creates the tables, or brings them to LII_PG_SCHEMA. The versions that were reached before an error stay. */
+static li_status upgrade(lii_pg *q, li_error *err)
+{
+    li_error failure = LI_ERROR_INIT;
+
+    for (; q->version < LII_PG_SCHEMA; q->version++)
+        if (bring_up_to(q, q->version + 1, &failure) != LI_OK)
+            return explain_failed_upgrade(q, &failure, err);
+    return LI_OK;
 }
 
 li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
@@ -756,10 +710,12 @@ li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
                         "%s: the tables have schema version %d, but this library supports version %d", q->place,
                         version, LII_PG_SCHEMA);
     q->version = version;
-    status = upgrade(q, may_make ? LII_PG_SCHEMA : LII_PG_USABLE, err);
+    if (!may_make)
+        return version < LII_PG_SCHEMA ? LI_OK : try_statements(q, err);
+    status = upgrade(q, err);
     if (status != LI_OK)
         return status;
-    if (may_make && q->version <= LII_PG_SCHEMA) {
+    if (q->version == LII_PG_SCHEMA) {
         try_repair(q, (const char *const[]){ partial_index, NULL });
         try_repair(q, (const char *const[]){ failed_index, NULL });
         repair_definers(q);

@@ -153,7 +153,7 @@ static void write_calls(lii_pg *q, const lane_query *query, uint64_t lease, cons
     lii_pg_call *take = &calls[0];
     lii_pg_call *next_due = &calls[1];
 
-    lii_pg_call_init(take, q->version >= LII_PG_HAS_REPLACE ? LII_PG_TAKE : LII_PG_OLD_TAKE);
+    lii_pg_call_init(take, LII_PG_TAKE);
     lii_pg_add_number(take, lease);
     lii_pg_add_number(take, query->id);
     lii_pg_add_number(take, lii_pg_to_db(q, query->now_ms));

@@ -1,9 +1,9 @@
-/* upkeep.c - follows upgrades of the schema, deletes old rows and vacuums. keeper.c calls it after a heartbeat. */
+/* upkeep.c - locks out old hosts, deletes old rows and vacuums. keeper.c calls it after a heartbeat. */
 #include "storage/postgres/keeper.h"
 
 enum { VACUUM_MOVES = 100000 }; /* vacuum after this host has added or removed so many events */
 
-/* Locks out the releases that would damage today's rows, as soon as none of their hosts is alive (tables.c). */
+/* Locks out the hosts below LII_PG_OLDEST, as soon as none of them is alive (tables.c). */
 void lii_pg_raise_oldest(lii_pg *q)
 {
     PGresult *result;
@@ -16,22 +16,6 @@ void lii_pg_raise_oldest(lii_pg *q)
     q->keeping.has_raised_oldest = lii_pg_ask_keep(q, &call, &result, NULL) == LI_OK &&
                                    lii_pg_number(result, 0, 0) >= LII_PG_OLDEST;
     lii_pg_clear(&result, 1);
-}
-
-/* An administrator or another host may upgrade the tables while this one runs. */
-void lii_pg_refresh_version(lii_pg *q)
-{
-    PGresult *result;
-    lii_pg_call call;
-
-    if (q->version >= LII_PG_SCHEMA)
-        return;
-    lii_pg_call_init(&call, LII_PG_VERSION);
-    if (lii_pg_ask_keep(q, &call, &result, NULL) == LI_OK && PQntuples(result) == 1)
-        q->version = (int)lii_pg_number(result, 0, 0);
-    lii_pg_clear(&result, 1);
-    if (q->version >= LII_PG_SCHEMA)
-        lii_pg_note(q, LI_QUEUE_NOTE_STATE, NULL, NULL, "the tables have been upgraded");
 }
 
 /* Vacuums the table `event`, because autovacuum checks only once a minute, in which a million events may finish. It

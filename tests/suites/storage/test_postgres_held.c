@@ -242,7 +242,7 @@ START_TEST(test_an_acknowledgement_in_a_blocked_commit_is_stored)
 }
 END_TEST
 
-/* A process of an older release keeps its idempotency keys locked while its commit waits. */
+/* Another process keeps its idempotency keys locked while its commit waits. */
 START_TEST(test_only_the_send_with_a_locked_idempotency_key_waits)
 {
     li_invoke_options options = later_with("");

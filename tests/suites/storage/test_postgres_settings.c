@@ -58,7 +58,7 @@ START_TEST(test_a_write_does_not_overwrite_a_change_that_the_engine_has_not_seen
     ck_assert_int_eq(reserve(two, 6), LI_E_CONFLICT);
     ck_assert_int_eq(reserved(two), 5);
     ck_assert_int_eq(reserve(two, 6), LI_OK);
-    ck_assert_int_eq(reserve(one, 7), LI_OK); /* it has never refreshed, and writes as in release 0.2 */
+    ck_assert_int_eq(reserve(one, 7), LI_OK); /* it has never refreshed, so its write is unconditional */
     ck_assert_int_eq(reserved(two), 7);
     end_engines(one, two);
 }

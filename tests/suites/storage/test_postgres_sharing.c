@@ -487,37 +487,36 @@ static li_status send_replacing(process *p)
     return li_invoke_event(p->engine, "task", LI_Z, "{}", LI_Z, &options, NULL, &why);
 }
 
-START_TEST(test_a_role_that_does_not_own_older_tables_runs_on_them)
+/* Returns the status of a start, whose error is in why. */
+static li_status try_to_open(const char *options)
 {
-    li_outcome outcome = LI_OUTCOME_INIT;
-    li_id failed, id;
+    const li_part *part = li_part_postgres();
+    li_queue queue;
+    li_status status = li_part_open(&part, 1, pg_uri(&server, options), LI_Z, NULL, &queue, NULL, &why);
+
+    if (status == LI_OK)
+        queue.ops->free(queue.self);
+    return status;
+}
+
+START_TEST(test_a_role_that_does_not_own_older_tables_starts_only_after_their_upgrade)
+{
+    li_id id;
 
     make_old_tables(_i);
+    pg_ask(&server, "SELECT lambdainvoke.submit('task', '{}')");
+    ck_assert_int_eq(try_to_open("&user=guest"), LI_E_DENIED);
+    ck_assert_msg(strstr(why.text, "as their owner, run the SQL of: lambdainvoke queue schema"), "%s", why.text);
+    ck_assert_int_eq(ask_number("SELECT version FROM lambdainvoke.meta"), _i);
+
+    OK(try_to_open("")); /* the owner upgrades the tables */
     uri_options = "&user=guest";
     one.fails = 1;
     open_worker(&one, LOOP);
-    ck_assert_msg(has_logged(&one, "as their owner, run the SQL of: lambdainvoke queue schema"), "%s", one.log);
-    open_on(&sender, NULL);
-    set_retries(&one, 1);
-    failed = send_after(&sender, 0);
-    ck_assert_int_eq(outcome_in(&sender, failed).state, LI_EVENT_WAITING);
-    RUN_UNTIL(&one, one.runs == 2);
-    send_after(&one, HOUR_MS);
-    ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.event"), 1);
-    ck_assert_int_eq(li_event_outcome(sender.engine, &failed, &outcome), LI_E_NOT_FOUND);
-    ck_assert_int_eq(send_unique(&one, &id), _i == 3 ? LI_E_NOTSUP : LI_OK);
-    if (_i == 3)
-        ck_assert_ptr_nonnull(strstr(why.text, "lambdainvoke queue schema"));
-    ck_assert_int_eq(send_replacing(&one), LI_E_NOTSUP);
-    ck_assert_ptr_nonnull(strstr(why.text, "need newer tables"));
-
-    uri_options = "";
-    open_on(&two, NULL); /* the owner upgrades the tables */
-    WAIT_UNTIL(has_logged(&one, "the tables have been upgraded"));
+    set_retries(&one, 0);
     OK(send_unique(&one, &id));
     OK(send_replacing(&one));
-    send_after(&one, 0);
-    RUN_UNTIL(&one, one.runs == 4);
+    RUN_UNTIL(&one, one.runs == 1);
     send_after(&one, HOUR_MS);
     ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.failure"), 1);
     ck_assert_int_eq(ask_number("SELECT count(unique_key) FROM lambdainvoke.event"), 1);
@@ -561,7 +560,7 @@ START_TEST(test_an_upgrade_that_waits_for_a_dump_lets_events_pass_and_then_succe
 }
 END_TEST
 
-START_TEST(test_a_process_starts_during_a_long_dump_and_names_its_session)
+START_TEST(test_an_upgrade_fails_during_a_long_dump_and_names_its_session)
 {
     char session[100];
     PGconn *dump;
@@ -570,14 +569,13 @@ START_TEST(test_a_process_starts_during_a_long_dump_and_names_its_session)
     dump = lock_like_pg_dump();
     pg_ask(&server,
            "ALTER ROLE test SET standard_conforming_strings = off"); /* the query for the name has backslashes */
-    open_worker(&one, LOOP);
+    ck_assert_int_eq(try_to_open(""), LI_E_IO);
     pg_ask(&server, "ALTER ROLE test RESET standard_conforming_strings");
     snprintf(session, sizeof session, "because session %d (pg_dump, user test) has locked them", PQbackendPID(dump));
-    ck_assert_msg(has_logged(&one, session), "%s", one.log);
-    send_after(&one, 0);
-    RUN_UNTIL(&one, one.runs == 1);
+    ck_assert_msg(strstr(why.text, session), "%s", why.text);
     ck_assert_int_eq(ask_number("SELECT version FROM lambdainvoke.meta"), 3);
     PQfinish(dump);
+    OK(try_to_open(""));
 }
 END_TEST
 
@@ -658,9 +656,9 @@ Suite *suite_postgres_sharing(void)
     tcase_add_test(tcase, test_sql_and_the_library_share_unique_keys);
     tcase_add_loop_test(tcase, test_a_batch_with_many_known_keys_queues_only_the_others, 0, 2);
     tcase_add_test(tcase, test_a_role_that_used_the_tables_of_release_0_4_needs_no_new_grant);
-    tcase_add_loop_test(tcase, test_a_role_that_does_not_own_older_tables_runs_on_them, 3, 5);
+    tcase_add_loop_test(tcase, test_a_role_that_does_not_own_older_tables_starts_only_after_their_upgrade, 3, 5);
     tcase_add_test(tcase, test_an_upgrade_that_waits_for_a_dump_lets_events_pass_and_then_succeeds);
-    tcase_add_test(tcase, test_a_process_starts_during_a_long_dump_and_names_its_session);
+    tcase_add_test(tcase, test_an_upgrade_fails_during_a_long_dump_and_names_its_session);
     tcase_add_test(tcase, test_an_outage_and_its_end_are_logged_once);
     tcase_add_test(tcase, test_a_send_names_the_database_that_cannot_be_reached);
     suite_add_tcase(suite, tcase);
