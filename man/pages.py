@@ -398,7 +398,6 @@ SUPERSEDED = [
     ("trigger_kinds_add services_kinds", "Call li_services_add instead of:"),
     ("local_fifo_new local_fifo_get local_fifo_send local_fifo_put local_fifo_peek local_fifo_each local_fifo_count local_fifo_get_delay_ms "
      "local_fifo_get_visibility_timeout_ms", "Use lambdainvoke-local_queue(3), with the option is_fifo, instead of:"),
-    ("postgres_is_changed", "Call li_settings_refresh, which also applies the changes, instead of:"),
 ]
 
 

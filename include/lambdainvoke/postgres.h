@@ -38,18 +38,13 @@ extern "C" {
 LI_API const li_part *li_part_postgres(void);
 
 /* Get the SQL that creates or upgrades the tables. An administrator runs it if the server's role may not do so.
- * On tables from before release 0.6, a send with LI_INVOKE_REPLACE fails with LI_E_NOTSUP.
+ * A server does not start on older tables that it cannot upgrade.
  *   schema  the name of the schema, or NULL for lambdainvoke; schema_len may be LI_Z
  *   write   called with each chunk of the text; any status other than LI_OK stops the output and is returned
  * Errors: LI_E_INVALID the name is invalid; LI_E_NOMEM. Threads: any. */
 LI_API li_status li_postgres_schema(const char *schema, size_t schema_len,
                                     li_status (*write)(void *user, const char *text, size_t text_len), void *user,
                                     li_error *err);
-
-/* Superseded: call li_settings_refresh instead, which also applies the changes to the running engine.
- * Returns 1 if another server has changed the configuration since this store was opened, even after a refresh. store
- * must be open; for another kind of store, the result is 0. Threads: any. */
-LI_API int32_t li_postgres_is_changed(const li_store *store);
 
 /* List the servers that share the database:
  * {"Hosts":[{"Name","Place","Started","State","Running":{"FUNCTION":EVENTS}}],"OldestSnapshot":{"Pid",

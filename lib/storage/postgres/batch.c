@@ -309,8 +309,9 @@ static li_status add_outcomes(lii_pg *q, lii_pg_batch *b)
     return end_call(q, b, OF_RESOLVE, 4);
 }
 
-/* Whether a change moves meta.changed, for li_postgres_is_changed and for hosts of release 0.2. What a host sets while
- * it starts is in its code, and so in theirs. */
+/* Whether a change moves meta.changed, and a removal leaves a row without a value. That row tells the reader of a deleted
+ * mapping to stop (message_sql.c), and meta.changed gives its age. Hosts of release 0.9 also poll both. What a host sets
+ * while it starts is in its code, and so in that of the others. */
 static int is_shared(lii_pg *q, li_slice table)
 {
     static const char *const tables[] = { "function",    "version", "alias",  "event-config",

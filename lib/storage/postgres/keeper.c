@@ -24,7 +24,7 @@ li_status lii_pg_ask_keep(lii_pg *q, const lii_pg_call *call, PGresult **result,
 /* The calls of a heartbeat. All that a host asks regularly is in this one transaction. It begins with optional questions,
  * which only the keeper's thread adds. The two calls below come last, so that a slow question does not keep the host's
  * row locked against pulse.c. */
-enum { AT_BEAT, AT_HOSTS, LAST_CALLS, BEAT_CALLS = 5 + LII_PG_LOOK_CALLS + LAST_CALLS };
+enum { AT_BEAT, AT_HOSTS, LAST_CALLS, BEAT_CALLS = 4 + LII_PG_LOOK_CALLS + LAST_CALLS };
 
 typedef struct heartbeat {
     lii_pg_call calls[BEAT_CALLS];
@@ -303,11 +303,6 @@ static void leave_out_failed(lii_pg *q, heartbeat *h)
 /* The poll comes last, because it changes the planner's settings. */
 static void add_questions(lii_pg *q, heartbeat *h, lii_buf arrays[2])
 {
-    lii_pg_call *changed = &h->calls[h->n++];
-
-    lii_pg_call_init(changed, LII_PG_CHANGED);
-    lii_pg_add_number(changed, q->seen_change);
-    lii_pg_add_number(changed, q->owner);
     lii_pg_lanes_call(q, &h->calls[h->n++]);
     lii_pg_keys_call(q, &h->calls[h->n++]);
     h->is_count_due = is_count_due(q);
@@ -333,15 +328,12 @@ static const PGresult *result_of(const heartbeat *h, int sql)
 static void read_answers(lii_pg *q, const heartbeat *h, uint64_t asked_ms)
 {
     const PGresult *lanes = result_of(h, LII_PG_LANES);
-    const PGresult *changed = result_of(h, LII_PG_CHANGED);
     const PGresult *keys = result_of(h, LII_PG_TELL_KEYS);
     const PGresult *health = result_of(h, LII_PG_HEALTH);
     const PGresult *counts = result_of(h, LII_PG_FEW_COUNTS);
 
     if (lanes)
         lii_pg_read_lanes(q, lanes, NULL);
-    if (changed && lii_pg_number(changed, 0, 1) != 0)
-        atomic_store(&q->is_changed, 1);
     lii_pg_read_look(q, result_of(h, LII_PG_DUE_LANES), result_of(h, LII_PG_NEWS), asked_ms, 1);
     if (keys)
         lii_pg_read_keys(q, keys, asked_ms);

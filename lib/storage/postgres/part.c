@@ -270,8 +270,9 @@ static li_status name_host(lii_pg *q, li_error *err)
  * also detects a connection pooler, whose process ID differs from the server's. */
 static li_status begin(lii_pg *q, li_error *err)
 {
-    PGresult *results[4];
-    lii_pg_call calls[4];
+    enum { AT_INHERIT, AT_SESSION, AT_CHANGE, N_CALLS };
+    PGresult *results[N_CALLS];
+    lii_pg_call calls[N_CALLS];
     li_status status = lii_pg_new_number(q);
 
     q->is_reader = q->is_visit && status == LI_E_DENIED;
@@ -280,23 +281,21 @@ static li_status begin(lii_pg *q, li_error *err)
                         "%s: the database role has no write permission on the tables in the schema %s", q->place,
                         q->schema);
     q->owner = q->batch.id;
-    lii_pg_call_init(&calls[0], q->is_reader ? LII_PG_SESSION : LII_PG_INHERIT);
+    lii_pg_call_init(&calls[AT_INHERIT], q->is_reader ? LII_PG_SESSION : LII_PG_INHERIT);
     if (!q->is_reader)
-        lii_pg_add_number(&calls[0], q->owner);
-    lii_pg_call_init(&calls[1], LII_PG_CHANGED);
-    lii_pg_add_number(&calls[1], 0);
-    lii_pg_add_number(&calls[1], 0);
-    lii_pg_call_init(&calls[2], LII_PG_SESSION);
-    lii_pg_call_init(&calls[3], LII_PG_LAST_CHANGE);
-    status = lii_pg_ask(q, &q->commit, calls, 4, results, err);
-    if (status == LI_OK && PQntuples(results[3]) > 0)
-        q->following.applied = (lii_pg_cursor){ lii_pg_number(results[3], 0, 0), lii_pg_number(results[3], 0, 1) };
+        lii_pg_add_number(&calls[AT_INHERIT], q->owner);
+    lii_pg_call_init(&calls[AT_SESSION], LII_PG_SESSION);
+    lii_pg_call_init(&calls[AT_CHANGE], LII_PG_LAST_CHANGE);
+    status = lii_pg_ask(q, &q->commit, calls, N_CALLS, results, err);
+    if (status == LI_OK && PQntuples(results[AT_CHANGE]) > 0) {
+        q->following.applied.revision = lii_pg_number(results[AT_CHANGE], 0, 0);
+        q->following.applied.stamp = lii_pg_number(results[AT_CHANGE], 0, 1);
+    }
     if (status == LI_OK) {
         q->following.writer = q->owner;
-        q->seen_change = lii_pg_number(results[1], 0, 0);
-        atomic_store(&q->is_direct, (int)lii_pg_number(results[2], 0, 0) == PQbackendPID(q->commit.conn));
+        atomic_store(&q->is_direct, (int)lii_pg_number(results[AT_SESSION], 0, 0) == PQbackendPID(q->commit.conn));
     }
-    lii_pg_clear(results, 4);
+    lii_pg_clear(results, N_CALLS);
     return status;
 }
 
@@ -439,11 +438,6 @@ li_status li_private_postgres_visit(const char *uri, li_queue *queue, li_store *
     *queue = (li_queue){ &lii_pg_queue_ops, q };
     *store = (li_store){ &lii_pg_store_ops, q };
     return LI_OK;
-}
-
-int32_t li_postgres_is_changed(const li_store *store)
-{
-    return store && store->ops == &lii_pg_store_ops && atomic_load(&((lii_pg *)store->self)->is_changed);
 }
 
 const li_part *li_part_postgres(void)

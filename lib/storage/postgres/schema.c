@@ -194,8 +194,7 @@ static const char *const texts[LII_PG_N_SQL] = {
         "SELECT c.request FROM unnest($1::bytea[], $2::bytea[], $3::bytea[], $4::bigint[], $5::bigint[]) "
         "AS c (tab, key, value, request, is_first), LATERAL (SELECT value, changed_by FROM @.setting WHERE tab = c.tab AND key = c.key "
         "AND owner = 0 OFFSET 0) AS s WHERE c.is_first = 1 AND s.value = c.value AND s.changed_by = $6::bigint",
-    [LII_PG_CHANGED] =
-        "SELECT changed, EXISTS (SELECT FROM @.setting WHERE changed > $1::bigint AND changed_by <> $2::bigint)::int::bigint FROM @.meta",
+    /* The rows of removed settings stay for 10,000 changes. */
     [LII_PG_FORGET_CHANGES] =
         "DELETE FROM @.setting WHERE value IS NULL AND changed > 0 AND changed < (SELECT changed - 10000 FROM @.meta)",
     /* A starting host takes over the rows that a dead host kept in memory. It takes those of one owner only, because

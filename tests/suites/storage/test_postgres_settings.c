@@ -9,7 +9,7 @@
 
 static pg_server server;
 
-static li_engine *open_engine(const char *rest, li_store *store)
+static li_engine *open_engine(const char *rest)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
@@ -20,8 +20,6 @@ static li_engine *open_engine(const char *rest, li_store *store)
     ck_assert_msg(li_part_open(&part, 1, pg_uri(&server, rest), LI_Z, NULL, &options.queue, &options.store, &err) ==
                       LI_OK,
                   "%s", err.text);
-    if (store)
-        *store = options.store;
     ck_assert_int_eq(li_engine_new(&engine, &options, NULL), LI_OK);
     spec.name = li_z("task");
     spec.handler = echo;
@@ -51,7 +49,7 @@ static int64_t reserved(li_engine *engine)
 
 START_TEST(test_a_write_does_not_overwrite_a_change_that_the_engine_has_not_seen)
 {
-    li_engine *one = open_engine("&schema=stale", NULL), *two = open_engine("&schema=stale", NULL);
+    li_engine *one = open_engine("&schema=stale"), *two = open_engine("&schema=stale");
 
     ck_assert_int_eq(reserved(two), LI_UNRESERVED);
     ck_assert_int_eq(reserve(one, 5), LI_OK);
@@ -66,7 +64,7 @@ END_TEST
 
 START_TEST(test_an_engine_whose_lock_has_expired_cannot_write)
 {
-    li_engine *one = open_engine("&schema=lease&ttl=100", NULL), *two = open_engine("&schema=lease&ttl=100", NULL);
+    li_engine *one = open_engine("&schema=lease&ttl=100"), *two = open_engine("&schema=lease&ttl=100");
 
     ck_assert_int_eq(li_settings_lock(one, NULL), LI_OK);
     ck_assert_int_eq(li_settings_lock(two, NULL), LI_OK); /* after the TTL, because `one` does not renew it */
@@ -104,7 +102,7 @@ static void expect_rows(li_engine *engine, char *seen, const char *expected)
 
 START_TEST(test_a_watch_gets_the_rows_of_others_also_after_the_log_has_forgotten_them)
 {
-    li_engine *one = open_engine("&schema=watch", NULL), *two = open_engine("&schema=watch", NULL);
+    li_engine *one = open_engine("&schema=watch"), *two = open_engine("&schema=watch");
     char seen[100] = "";
 
     ck_assert_int_eq(li_settings_refresh(two, NULL), LI_OK);
@@ -130,7 +128,7 @@ END_TEST
 
 START_TEST(test_an_event_for_an_alias_that_is_not_known_yet_spends_no_retry)
 {
-    li_engine *one = open_engine("&schema=alias", NULL), *two = open_engine("&schema=alias", NULL);
+    li_engine *one = open_engine("&schema=alias"), *two = open_engine("&schema=alias");
     li_alias_spec alias = LI_ALIAS_SPEC_INIT;
     li_metrics m = LI_METRICS_INIT;
 
@@ -145,23 +143,6 @@ START_TEST(test_an_event_for_an_alias_that_is_not_known_yet_spends_no_retry)
         li_engine_run_until_idle(two, NULL);
         ck_assert_int_eq(li_metrics_get(two, NULL, 0, &m), LI_OK);
     } while (m.succeeded == 0); /* a retry would come after the test's timeout */
-    end_engines(one, two);
-}
-END_TEST
-
-START_TEST(test_the_released_flag_still_tells_of_a_change)
-{
-    li_store store;
-    li_engine *one = open_engine("&schema=flag", NULL), *two = open_engine("&schema=flag&ttl=500", &store);
-
-    ck_assert_int_eq(li_engine_start(one, 1, NULL), LI_OK);
-    ck_assert_int_eq(li_engine_start(two, 1, NULL), LI_OK);
-    ck_assert_int_eq(li_postgres_is_changed(&store), 0);
-    ck_assert_int_eq(reserve(one, 5), LI_OK);
-    WAIT_WHILE(!li_postgres_is_changed(&store))
-        usleep(10000);
-    ck_assert_int_eq(li_engine_stop(one, 10000, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_engine_stop(two, 10000, NULL, NULL), LI_OK);
     end_engines(one, two);
 }
 END_TEST
@@ -191,7 +172,6 @@ Suite *suite_postgres_settings(void)
     tcase_add_test(tcase, test_an_engine_whose_lock_has_expired_cannot_write);
     tcase_add_test(tcase, test_a_watch_gets_the_rows_of_others_also_after_the_log_has_forgotten_them);
     tcase_add_test(tcase, test_an_event_for_an_alias_that_is_not_known_yet_spends_no_retry);
-    tcase_add_test(tcase, test_the_released_flag_still_tells_of_a_change);
     suite_add_tcase(suite, tcase);
     return suite;
 }
