@@ -67,7 +67,7 @@ static lii_trigger_group *get_group_locked(lii_triggers *r, const char *prefix, 
     return group;
 }
 
-/* The ID counts and not the object, because a starting process of release 0.7 deletes triggers and creates them again. */
+/* The ID counts and not the object, because another process may remove a declared trigger and create it again. */
 li_status lii_trigger_join_locked(lii_triggers *r, li_trigger *t)
 {
     size_t len = lii_trigger_group_len(t);
@@ -97,13 +97,11 @@ void lii_trigger_count_locked(lii_triggers *r, const li_trigger *t)
 
     if (!group)
         return;
-    if (t->is_of_0_7)
-        group->is_of_0_7 = 1;
     while (lii_trigger_find(r, numbered_id(group, group->unbroken + 1, id)))
         group->unbroken++;
 }
 
-/* Release 0.7 has promised that FUNCTION-KIND-N is the trigger of the Nth call. */
+/* FUNCTION-KIND-N names the trigger of the Nth call, even if an edit has stored that under another ID. */
 li_trigger *lii_trigger_retain_named(lii_triggers *r, li_slice id)
 {
     const trigger_alias *alias;
@@ -239,7 +237,7 @@ int lii_triggers_conflict(const li_trigger *t, const li_trigger *other)
     return triggers_compete(t, other) && (t->kind->same_max == 1 || triggers_overlap(t, other));
 }
 
-/* A plain put displaces only dormant triggers, which release 0.7 would have deleted by then. */
+/* A plain put displaces only dormant triggers, because the program may still declare any other. */
 static int may_displace(const li_trigger *t, const li_trigger *other)
 {
     return t->is_declared ? is_stale_trigger(other) : lii_trigger_is_dormant(other);
@@ -271,21 +269,12 @@ static void displace_stale_locked(lii_swap *swap, const li_trigger *t)
 
 /* ---- a new or changed trigger */
 
-/* A starting process of release 0.7 deletes the numbers from 2 up to the first gap. */
-static uint64_t first_number(const trigger_declaration *d)
-{
-    uint64_t call = d->group->n_calls + 1;
-    int is_exposed = call > 1 && d->group->is_of_0_7 && li_settings_is_shared(d->registry->engine);
-
-    return is_exposed ? call + LII_VERSION_STEP : call;
-}
-
 /* Chooses a free ID. A program that computes its options and never prunes would fill the store, so at a limit the call
  * takes the ID of its first stale version. */
 static void choose_trigger_id(trigger_declaration *d)
 {
     lii_triggers *r = d->registry;
-    uint64_t number = first_number(d);
+    uint64_t number = d->group->n_calls + 1;
     uint64_t first_stale = 0;
     int64_t limit = 0;
     int n_stale = 0;
@@ -321,11 +310,11 @@ static li_status make_declared(trigger_declaration *d, li_error *err)
 }
 
 /* A trigger that displaces one of its own group is an edit of that one, and continues its ID and its schedule. The
- * ID changes if another process may go on with the old trigger (rollout.c), unless release 0.7 needs it to start. */
+ * ID changes if another process may go on with the old trigger (rollout.c). */
 static li_status continue_displaced(trigger_declaration *d, const lii_swap *swap, li_trigger **old, li_error *err)
 {
     for (li_trigger *t = swap->removed; t; t = t->next_leaving) {
-        int may_go_on = li_settings_is_shared(t->engine) && !lii_firing_of(t) && !t->is_of_0_7;
+        int may_go_on = li_settings_is_shared(t->engine) && !lii_firing_of(t);
 
         if (t->group != d->group || may_go_on)
             continue;
@@ -592,7 +581,7 @@ li_status lii_trigger_declare(li_engine *engine, const li_trigger_spec *spec, li
     return status;
 }
 
-/* A guess about the origin is enough only for a dormant trigger, which release 0.7 would have deleted too. A declared
+/* A guess about the origin is enough only for a dormant trigger, which does not fire anyway. A declared
  * trigger is revived if an older version of the program has superseded it since, because that version's is removed. */
 static void choose_pruned(lii_swap *swap)
 {

@@ -1,7 +1,7 @@
 /* mark.h - marks, which tell all processes which version of an edited li_function_on call is the current one.
  *
- * A mark is a row beside that of its trigger, because releases before 0.9 share the store and rewrite the trigger's row
- * without the members that they do not know. A trigger without a mark is not superseded, and its ID tells its call.
+ * A mark is a row beside that of its trigger, so that it can change without a write of the trigger's row.
+ * A trigger without a mark is not superseded, and its ID tells its call.
  * Marks change only in a swap (swap.h), so that a new trigger is stored together with its mark. */
 #ifndef LII_TRIGGER_MARK_H
 #define LII_TRIGGER_MARK_H
@@ -15,7 +15,7 @@ enum { LII_VERSION_STEP = 1000000 };
 
 typedef struct lii_trigger_mark {
     char id[sizeof((li_trigger *)NULL)->id];
-    /* An older release may give the ID to another trigger, and leave the mark. These two members reveal that. */
+    /* A store may have a mark whose ID belongs to another trigger by now. These two members reveal that. */
     uint64_t created_ms;
     uint32_t declared;
     int32_t is_superseded;

@@ -19,7 +19,7 @@ static li_store_change change_of(const li_trigger *t)
 
 static const char *const origin_names[] = { [LII_ORIGIN_OTHER] = "other", [LII_ORIGIN_NUMBERED] = "numbered", [LII_ORIGIN_NAMED] = "named" };
 
-/* A key may have any bytes. It is no option, because releases before 0.9 drop a row with an unknown one. */
+/* A key may have any bytes. It is stored beside the options, because those belong to the kind. */
 static void write_unique_key(lii_json_writer *w, li_slice key)
 {
     lii_json_key(w, "unique_key_base64");
@@ -59,10 +59,6 @@ static void write_row_as(const li_trigger *t, int is_enabled, lii_origin origin,
         lii_json_member_u64(&w, "stored_ms", stored_ms);
     if (origin != LII_ORIGIN_GUESSED)
         lii_json_member_string(&w, "origin", origin_names[origin], LI_Z);
-    if (t->is_of_0_7) {
-        lii_json_key(&w, "adopted");
-        lii_json_bool(&w, 1);
-    }
     if (t->unique_key.ptr)
         write_unique_key(&w, t->unique_key);
     lii_json_key(&w, "options");
@@ -249,7 +245,6 @@ static li_status read_row(li_engine *engine, li_slice key, lii_json_value row, l
     lii_json_i64(lii_json_get(row, "stored_ms", LI_Z), &stored);
     t->stored_ms = (uint64_t)stored;
     t->origin = read_origin(t, lii_json_get(row, "origin", LI_Z));
-    t->is_of_0_7 = t->origin == LII_ORIGIN_GUESSED || lii_json_get(row, "adopted", LI_Z).type == LII_JSON_TRUE;
     t->is_restored = 1;
     *out = t;
     return LI_OK;

@@ -122,7 +122,6 @@ void lii_trigger_copy_life(li_trigger *t, const li_trigger *old)
     t->sequence = old->sequence;
     t->created_ms = old->created_ms;
     t->is_successor |= old->is_successor;
-    t->is_of_0_7 = old->is_of_0_7;
     atomic_store(&t->deliveries, atomic_load(&old->deliveries));
     atomic_store(&t->failures, atomic_load(&old->failures));
     atomic_store(&t->last_ms, atomic_load(&old->last_ms));
@@ -181,7 +180,7 @@ static li_status have(lii_triggers *r, li_trigger *old, const lii_trigger_kind *
     return status;
 }
 
-/* The unique key is left out, so that releases before 0.9 find their declaration unchanged, and do not write the row without it. */
+/* Rows store this checksum, so its formula must not change. It leaves out the unique key, which declare.c compares itself. */
 uint32_t lii_trigger_declared(const lii_trigger_kind *kind, const li_trigger_spec *s)
 {
     return lii_crc32(s->options.ptr, s->options.len) + 3 * lii_crc32(s->function.ptr, s->function.len) +

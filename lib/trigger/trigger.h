@@ -58,7 +58,6 @@ typedef enum lii_origin {
 /* The triggers whose IDs are FUNCTION-KIND-N for one function and kind. It lives as long as the registry. */
 typedef struct lii_trigger_group {
     int is_declared; /* registry lock; this run has declared one of them */
-    int is_of_0_7;   /* registry lock; one of them is, so a process of that release may still start */
     uint64_t n_calls;  /* changing; this run's declarations */
     uint64_t unbroken; /* registry lock; each N from 1 to this one has been seen */
     char prefix[];
@@ -89,7 +88,6 @@ struct li_trigger {
     int32_t is_successor;        /* another version of the program has declared it while this one runs (rollout.c, mark.c) */
     int32_t is_displaced;        /* another process's declaration has removed its row, but it still fires here */
     int32_t is_shadowed;         /* it conflicts with a displaced one */
-    int32_t is_of_0_7;           /* its origin is or was LII_ORIGIN_GUESSED */
     int32_t has_ignored;         /* registry lock; it was dormant at an event, and the log says so */
     int32_t is_parked;           /* registry lock; its schedule came due while it was dormant, and has left the heap */
     lii_trigger_group *group;    /* NULL: its ID has another form */
@@ -125,7 +123,7 @@ struct li_trigger {
     char texts[];
 };
 
-/* Release 0.7 took only the numbers that run unbroken from 1 for those of its short calls. */
+/* Of the rows without an origin, which release 0.7 has stored, only those numbered from 1 without a gap are of short calls. */
 static inline int lii_trigger_is_numbered(const li_trigger *t)
 {
     if (t->group && t->origin == LII_ORIGIN_GUESSED)

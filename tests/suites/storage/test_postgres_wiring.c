@@ -172,8 +172,7 @@ START_TEST(test_a_running_process_loses_no_event_during_a_rollout)
     ck_assert_uint_eq(upload(running, "third"), 1);
     ck_assert_uint_eq(upload(running, "fourth"), 1);
 
-    watched.is_0_7 = 1; /* its start deletes the second trigger, and creates it again */
-    restart();
+    restart(); /* this run removes the second trigger, and creates it again */
     MUST(li_trigger_remove(APP, "job-s3-2", LI_Z, &rig.err));
     MUST(li_settings_refresh(running, &rig.err));
     MUST(li_function_on_upload(APP, "job", "second", &rig.err));
@@ -193,7 +192,6 @@ START_TEST(test_a_split_trigger_loses_no_event)
 {
     li_engine *newer = open_process();
 
-    watched.is_0_7 = _i;
     restart();
     MUST(li_function_on_upload(APP, "job", "pics", &rig.err));
     MUST(li_function_on(newer, "job", "s3", "{\"bucket\":\"pics\",\"prefix\":\"a/\"}", &rig.err));
@@ -201,26 +199,10 @@ START_TEST(test_a_split_trigger_loses_no_event)
     MUST(li_function_on(newer, "job", "s3", "{\"bucket\":\"pics\",\"prefix\":\"in/\"}", &rig.err));
     ck_assert_uint_eq(upload_after_refresh(APP, "pics"), 1);
     check_contains(watched.log, "another process has replaced");
-    watched.is_0_7 = 0;
     restart();
     MUST(li_function_on_upload(APP, "job", "pics", &rig.err));
     ck_assert_uint_eq(upload_after_refresh(newer, "pics"), 1);
     MUST(li_engine_free(newer));
-}
-END_TEST
-
-START_TEST(test_a_start_of_0_7_cannot_delete_an_added_trigger)
-{
-    watched.is_0_7 = 1;
-    for (int start = 0; start < 3; start++) {
-        restart();
-        MUST(li_function_on_upload(APP, "job", "one", &rig.err));
-        watched.is_0_7 = 0;
-    }
-    MUST(li_function_on_upload(APP, "job", "two", &rig.err));
-    ck_assert_str_eq(trigger_ids(), "job-s3-1 job-s3-1000002 ");
-    MUST(li_trigger_remove(APP, "job-s3-2", LI_Z, &rig.err));
-    ck_assert_uint_eq(upload(APP, "two"), 0);
 }
 END_TEST
 
@@ -447,7 +429,7 @@ static li_mapping *consume(li_engine *engine, li_record_handler handler)
 
 START_TEST(test_a_consumer_outlives_that_of_another_process)
 {
-    enum { PLAIN, IN_POLL_MODE, OF_0_7 };
+    enum { PLAIN, IN_POLL_MODE, REMOVES_ITS_FUNCTION };
     li_engine *other = open_process();
     li_mapping *removed;
 
@@ -457,7 +439,7 @@ START_TEST(test_a_consumer_outlives_that_of_another_process)
     removed = consume(other, _i == IN_POLL_MODE ? NULL : count_record);
     MUST(li_mapping_remove(other, li_mapping_get_uuid(removed), LI_Z, &rig.err));
     WAIT_UNTIL(n_released == 1);
-    if (_i == OF_0_7)
+    if (_i == REMOVES_ITS_FUNCTION)
         MUST(li_function_remove(other, "orders", LI_Z, &rig.err));
     MUST(li_engine_stop(other, 60000, NULL, NULL));
     MUST(li_engine_free(other));
@@ -506,8 +488,7 @@ Suite *suite_postgres_wiring(void)
     tcase_add_test(tcase, test_a_running_process_loses_no_event_during_a_rollout);
     tcase_add_test(tcase, test_processes_that_start_together_store_their_wiring_once);
     tcase_add_loop_test(tcase, test_a_consumer_outlives_that_of_another_process, 0, 3);
-    tcase_add_loop_test(tcase, test_a_split_trigger_loses_no_event, 0, 2);
-    tcase_add_test(tcase, test_a_start_of_0_7_cannot_delete_an_added_trigger);
+    tcase_add_test(tcase, test_a_split_trigger_loses_no_event);
     tcase_add_loop_test(tcase, test_a_restart_of_the_old_version_does_not_undo_a_rename, 0, 3);
     tcase_add_loop_test(tcase, test_an_old_process_fires_its_own_trigger_and_each_event_once, 0, 2);
     tcase_add_loop_test(tcase, test_a_sender_that_has_stored_nothing_follows_the_triggers, 0, 2);

@@ -660,7 +660,7 @@ START_TEST(test_a_computed_schedule_does_not_fill_the_store)
 }
 END_TEST
 
-START_TEST(test_the_id_of_0_7_names_the_edited_trigger)
+START_TEST(test_the_id_of_a_call_names_its_edited_trigger)
 {
     restart();
     MUST(li_function_on_upload(APP, "job", "old", &rig.err));
@@ -795,7 +795,7 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_loop_test(tcase, test_a_kill_leaves_no_setting_without_its_origin, 0, 4);
     tcase_add_test(tcase, test_a_number_of_0_7_after_a_gap_is_not_of_a_short_call);
     tcase_add_loop_test(tcase, test_a_computed_schedule_does_not_fill_the_store, 0, 2);
-    tcase_add_test(tcase, test_the_id_of_0_7_names_the_edited_trigger);
+    tcase_add_test(tcase, test_the_id_of_a_call_names_its_edited_trigger);
     tcase_add_loop_test(tcase, test_a_schedule_of_the_other_call_warns, 0, 2);
     tcase_add_test(tcase, test_a_stale_reservation_gives_way);
     tcase_add_test(tcase, test_a_consumer_replaces_a_stale_mapping);

@@ -241,7 +241,7 @@ START_TEST(test_rel_20_what_was_changed_of_a_trigger_stays_unless_the_program_sa
     stored_new();
     live(NULL, 1);
     put("schedule", "t", MINUTES(2));
-    add("schedule", "u", MINUTES(2)); /* as a program of 0.1 does */
+    add("schedule", "u", MINUTES(2));
     update("t", MINUTES(5));
     update("u", MINUTES(5));
     ck_assert_int_eq(li_trigger_set_enabled(w.engine, "t", LI_Z, 0, NULL), LI_OK);
