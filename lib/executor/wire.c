@@ -53,8 +53,7 @@ int lii_wire_write(int fd, const lii_wire *head, const li_slice parts[LII_WIRE_P
 {
     uint64_t end_ns = end_of(wait_ms);
     int i;
-    size_t head_len = head->version == LII_WIRE_DETAILS ? sizeof *head : offsetof(lii_wire, details);
-    int failed = write_all(fd, head, head_len, end_ns);
+    int failed = write_all(fd, head, sizeof *head, end_ns);
 
     for (i = 0; i < LII_WIRE_PARTS && !failed; i++)
         failed = write_all(fd, parts[i].ptr, parts[i].len, end_ns);
@@ -86,7 +85,9 @@ int lii_wire_read(int fd, lii_wire *head, lii_buf *parts, int64_t wait_ms)
     int i;
     int got = read_all(fd, head, offsetof(lii_wire, details), end_ns);
 
-    if (got == 1 && head->version == LII_WIRE_DETAILS)
+    if (got == 1 && head->version != LII_WIRE_VERSION) /* its head may end here, so reading on could hang */
+        return LII_WIRE_REFUSED;
+    if (got == 1)
         got = read_all(fd, &head->details, sizeof head->details, end_ns);
     lii_buf_clear(parts);
     for (i = 0; i < LII_WIRE_PARTS && got == 1; i++) {

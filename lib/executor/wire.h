@@ -1,10 +1,5 @@
 /* wire.h - the messages between workers.c and a child in li_worker_main: a head, and then its parts. Both run on one
- * machine, but may be of different releases.
- *
- * Up to release 0.8, a head ended before its details, and its version was 0 and was not read. The parent therefore sends
- * that short head, with LII_WIRE_OFFER, until the child has shown that it knows more. An old child runs such a call. A new
- * one responds with only an offer of its own, and gets this call again, and all later ones, with LII_WIRE_DETAILS. A
- * response has the version of its call. */
+ * machine, but may be of different releases, so each side refuses a head of another version. */
 #ifndef LII_EXECUTOR_WIRE_H
 #define LII_EXECUTOR_WIRE_H
 
@@ -13,15 +8,16 @@
 #include "base/buf.h"
 
 enum { LII_WIRE_PARTS = 3 };
-enum { LII_WIRE_PLAIN = 0, LII_WIRE_OFFER = 1, LII_WIRE_DETAILS = 2 };
+enum { LII_WIRE_VERSION = 2 };
+enum { LII_WIRE_REFUSED = -2 }; /* a result of lii_wire_read */
 
 /* A call has a payload, a client context and a trace; an answer has its payload alone. */
 typedef struct lii_wire {
     uint64_t len[LII_WIRE_PARTS];
     li_id id;               /* of the call */
     int32_t function_error; /* of the answer: LI_FUNCTION_ERROR_* */
-    uint32_t version;       /* LII_WIRE_PLAIN, _OFFER or _DETAILS */
-    struct {                /* sent only with LII_WIRE_DETAILS */
+    uint32_t version;       /* LII_WIRE_VERSION; every version has the members up to here */
+    struct {
         uint64_t
             remaining_ms; /* this and the next three are of the call. The two clocks may differ, so it is no date */
         uint32_t attempt;
@@ -36,7 +32,7 @@ typedef struct lii_wire {
  * end. */
 int lii_wire_write(int fd, const lii_wire *head, const li_slice parts[LII_WIRE_PARTS], int64_t wait_ms);
 /* Read a head, and its parts one after another, each with a NUL behind it. 1; 0: the time is over; -1: the other side
- * has gone, or there is no memory for what it says. wait_ms as above. */
+ * has gone, or there is no memory for what it says; LII_WIRE_REFUSED: head->version is another. wait_ms as above. */
 int lii_wire_read(int fd, lii_wire *head, lii_buf *parts, int64_t wait_ms);
 
 #endif

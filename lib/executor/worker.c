@@ -147,12 +147,9 @@ static li_slice run_parents_call(child_loop *loop, lii_wire *head)
 static int answer(child_loop *loop)
 {
     li_slice out[LII_WIRE_PARTS] = { { NULL, 0 } };
-    lii_wire head = { .version = loop->call.version };
+    lii_wire head = { .version = LII_WIRE_VERSION };
 
-    if (head.version == LII_WIRE_OFFER)
-        return lii_wire_write(loop->fd, &head, out, -1);
-    if (head.version == LII_WIRE_DETAILS)
-        link_to_parent(loop);
+    link_to_parent(loop);
     out[0] = run_parents_call(loop, &head);
     lii_engine_set_parent_call(loop->engine, NULL);
     fflush(stdout); /* an incomplete line belongs to this call's log */
@@ -162,12 +159,29 @@ static int answer(child_loop *loop)
     return lii_wire_write(loop->fd, &head, out, -1);
 }
 
+/* Responds to calls until the input ends. Returns the exit status. */
+static int32_t serve_parent(child_loop *loop)
+{
+    int got;
+
+    while ((got = lii_wire_read(loop->fd, &loop->call, &loop->parts, -1)) == 1)
+        if (answer(loop) != 0)
+            return 1;
+    if (got != LII_WIRE_REFUSED)
+        return 0;
+    dprintf(STDERR_FILENO,
+            "the parent process uses version %u of the worker protocol, but this child uses version %d; "
+            "restart the parent with the same release of liblambdainvoke\n",
+            (unsigned)loop->call.version, LII_WIRE_VERSION);
+    return 1;
+}
+
 int32_t li_worker_main(li_engine *engine, const char *function, size_t function_len)
 {
     child_loop loop = { .engine = engine,
                         .function = lii_slice(function, function_len),
                         .result = LI_INVOKE_RESULT_INIT };
-    int failed = 0;
+    int32_t status;
 
     if (!engine)
         return 1;
@@ -182,12 +196,11 @@ int32_t li_worker_main(li_engine *engine, const char *function, size_t function_
     if (!lii_engine_is_durable(engine)) /* a child that has opened a database itself loses nothing */
         li_private_sends_refuse(engine, refuse_in_child);
     lii_buf_init(&loop.parts, &lii_malloc_allocator);
-    while (!failed && lii_wire_read(loop.fd, &loop.call, &loop.parts, -1) == 1)
-        failed = answer(&loop);
+    status = serve_parent(&loop);
     lii_buf_fini(&loop.parts);
     li_invoke_result_fini(&loop.result);
     close(loop.fd);
-    return failed ? 1 : 0;
+    return status;
 }
 
 #endif

@@ -30,7 +30,6 @@ typedef struct workers {
 typedef struct worker {
     li_process *process;
     int fd;
-    uint32_t version; /* of the next call (wire.h) */
     lii_buf answer;
     uint64_t memory_bytes;
     char name[72]; /* of its function */
@@ -147,7 +146,6 @@ static li_status start(const workers *all, worker *w, li_error *err)
     options.user = w;
     options.input = pair[1];
     w->fd = pair[0];
-    w->version = LII_WIRE_OFFER;
     forget_last_output(w);
     status = li_process_start(all->processes, &options, &w->process, err);
     close(pair[1]);
@@ -219,13 +217,32 @@ static void fail_out_of_memory(li_invocation *invocation, li_slice output)
     li_invocation_fail(invocation, "Runtime.OutOfMemory", message);
 }
 
-/* It has gone: say how. */
-static int32_t tell_end(worker *w, li_invocation *invocation)
+static void await_child_end(worker *w)
 {
     pthread_mutex_lock(&w->locked.lock);
     while (!w->locked.is_ended)
         pthread_cond_wait(&w->locked.ended, &w->locked.lock);
     pthread_mutex_unlock(&w->locked.lock);
+}
+
+/* Fails the invocation of a child that was stopped because its response has another version. */
+static int32_t refuse_child(worker *w, li_invocation *invocation, uint32_t version)
+{
+    char message[200];
+
+    await_child_end(w);
+    snprintf(message, sizeof message,
+             "the child process uses version %u of the worker protocol, but its parent uses version %d; "
+             "link both with the same release of liblambdainvoke",
+             (unsigned)version, LII_WIRE_VERSION);
+    li_invocation_fail(invocation, "Runtime.InvalidEntrypoint", message);
+    return LI_FAILED;
+}
+
+/* Fails the invocation of a child that has gone, with the cause of its end. */
+static int32_t tell_end(worker *w, li_invocation *invocation)
+{
+    await_child_end(w);
     if (w->locked.is_out_of_memory)
         fail_out_of_memory(invocation, join_last_output(w));
     else
@@ -233,11 +250,11 @@ static int32_t tell_end(worker *w, li_invocation *invocation)
     return LI_FAILED;
 }
 
-/* Sends the call and waits for a response, until just after the deadline. Returns 1 if there is one. */
+/* Sends the call and waits for a response, until just after the deadline. Returns what lii_wire_read does. */
 static int call_child(worker *w, li_invocation *invocation, lii_wire *answer)
 {
     li_slice parts[LII_WIRE_PARTS] = { { NULL, 0 } };
-    lii_wire head = { .version = w->version };
+    lii_wire head = { .version = LII_WIRE_VERSION };
 
     parts[0].ptr = li_invocation_get_payload(invocation, &parts[0].len);
     parts[1].ptr = li_invocation_get_client_context(invocation, &parts[1].len);
@@ -250,15 +267,15 @@ static int call_child(worker *w, li_invocation *invocation, lii_wire *answer)
     head.details.memory_mb = li_invocation_get_memory_mb(invocation);
     head.details.can_retry = (uint64_t)lii_invocation_can_retry(invocation);
     if (lii_wire_write(w->fd, &head, parts, (int64_t)head.details.remaining_ms + 1) != 0)
-        return 0;
-    return lii_wire_read(w->fd, answer, &w->answer, (int64_t)li_invocation_remaining_ms(invocation) + 1) == 1;
+        return -1;
+    return lii_wire_read(w->fd, answer, &w->answer, (int64_t)li_invocation_remaining_ms(invocation) + 1);
 }
 
 static void pass_on_retry(li_invocation *invocation, const lii_wire *answer)
 {
     uint64_t after_ms = answer->details.retry_after_ms;
 
-    if (answer->version != LII_WIRE_DETAILS || after_ms == LII_RETRY_BY_POLICY)
+    if (after_ms == LII_RETRY_BY_POLICY)
         return;
     if (after_ms == LII_RETRY_SNOOZE)
         li_invocation_snooze(invocation, answer->details.snooze_ms);
@@ -271,25 +288,23 @@ static void pass_on_retry(li_invocation *invocation, const lii_wire *answer)
 static int32_t run_worker(void *self, li_invocation *invocation, void *environment)
 {
     worker *w = environment;
-    lii_wire answer = { .version = LII_WIRE_PLAIN };
+    lii_wire answer = { 0 };
     li_error err = LI_ERROR_INIT;
-    int has_answer;
+    int got;
 
     if (revive(self, w, &err) != LI_OK) {
         li_invocation_fail(invocation, "Runtime.InvalidEntrypoint", err.text);
         return LI_FAILED;
     }
     set_invocation(w, invocation);
-    has_answer = call_child(w, invocation, &answer);
-    if (has_answer && answer.version == LII_WIRE_OFFER) {
-        w->version = LII_WIRE_DETAILS;
-        has_answer = call_child(w, invocation, &answer);
-    }
-    if (!has_answer)
+    got = call_child(w, invocation, &answer);
+    if (got != 1)
         li_process_end(w->process, 0); /* it is late, or has closed its side: then it may still run */
     li_process_read(w->process);
     set_invocation(w, NULL);
-    if (!has_answer)
+    if (got == LII_WIRE_REFUSED)
+        return refuse_child(w, invocation, answer.version);
+    if (got != 1)
         return tell_end(w, invocation);
     forget_last_output(w);
     pass_on_retry(invocation, &answer);

@@ -167,25 +167,28 @@ static int32_t run_job(li_invocation *invocation, void *environment, void *user)
     return LI_DONE;
 }
 
-/* The messages of releases 0.2 to 0.8. This must never change. */
-typedef struct old_head {
+/* The head of a message in version 2 of the protocol, which release 0.9 speaks too. It must not change. */
+typedef struct wire_head {
     uint64_t len[3];
     li_id id;
     int32_t function_error;
-    uint32_t reserved;
-} old_head;
+    uint32_t version;
+    uint64_t details[5];
+} wire_head;
 
-/* A child of those releases, which responds with its payload. */
-static int32_t run_old_child(void)
+/* A child without the library, which responds with its payload. */
+static int32_t run_echo_child(uint32_t version)
 {
-    old_head call;
+    wire_head call;
     char parts[4096];
 
     while (recv(STDIN_FILENO, &call, sizeof call, MSG_WAITALL) == sizeof call) {
-        old_head answer = { .len = { call.len[0] } };
+        wire_head answer = { .len = { call.len[0] }, .version = version };
         size_t len = call.len[0] + call.len[1] + call.len[2];
 
-        if (len > sizeof parts || recv(STDIN_FILENO, parts, len, MSG_WAITALL) != (ssize_t)len)
+        if (call.version != 2 || len > sizeof parts)
+            return 1;
+        if (recv(STDIN_FILENO, parts, len, MSG_WAITALL) != (ssize_t)len)
             return 1;
         send(STDIN_FILENO, &answer, sizeof answer, 0);
         send(STDIN_FILENO, parts, answer.len[0], 0);
@@ -202,8 +205,10 @@ int32_t run_as_worker(const char *function)
     li_engine *engine;
     int32_t status;
 
-    if (strcmp(function, "old") == 0)
-        return run_old_child();
+    if (strcmp(function, "echo") == 0)
+        return run_echo_child(2);
+    if (strcmp(function, "foreign") == 0)
+        return run_echo_child(3);
     if (strcmp(function, "job") == 0)
         return li_worker_main(new_job_engine(), function, LI_Z);
     options.logger = li_worker_logger();
@@ -522,36 +527,51 @@ START_TEST(test_the_error_of_a_crash_ends_with_the_last_output_of_its_call)
 }
 END_TEST
 
-START_TEST(test_a_child_of_release_0_8_keeps_working)
+START_TEST(test_the_head_of_a_call_keeps_its_layout)
 {
-    add_isolated("old");
-    ck_assert_str_eq(call_function("old", "1"), "1");
-    ck_assert_str_eq(call_function("old", "[2]"), "[2]");
+    add_isolated("echo");
+    ck_assert_str_eq(call_function("echo", "1"), "1");
+    ck_assert_str_eq(call_function("echo", "[2]"), "[2]");
 }
 END_TEST
 
-START_TEST(test_a_child_serves_a_parent_of_release_0_8)
+START_TEST(test_a_parent_refuses_a_child_of_another_version)
+{
+    add_isolated("foreign");
+    for (int i = 0; i < 2; i++)
+        check_contains(call_function("foreign", "1"), "the child process uses version 3 of the worker protocol");
+}
+END_TEST
+
+static void keep_output(void *user, const char *line, size_t len)
+{
+    snprintf(user, 400, "%.*s", (int)len, line);
+}
+
+/* The call is shorter than a whole head, so the child must not wait for more. */
+START_TEST(test_a_child_refuses_a_parent_of_another_version)
 {
     const char *const arguments[] = { "/proc/self/exe", "--worker", "f", NULL };
     li_process_options options = LI_PROCESS_OPTIONS_INIT;
-    old_head head = { .len = { 2 } };
+    wire_head head = { .len = { 2 }, .version = 1 };
+    size_t head_len = offsetof(wire_head, details);
     li_process *process = NULL;
-    char response[400] = "";
+    char output[400] = "";
     int pair[2];
 
     ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair), 0);
     options.arguments = arguments;
     options.environment = (const char *const *)environ;
     options.input = pair[1];
+    options.on_output = keep_output;
+    options.user = output;
     ck_assert_int_eq(li_process_start(processes, &options, &process, NULL), LI_OK);
     close(pair[1]);
-    ck_assert_int_eq(send(pair[0], &head, sizeof head, 0), sizeof head);
-    ck_assert_int_eq(send(pair[0], "{}", 2, 0), 2);
-    ck_assert_int_eq(recv(pair[0], &head, sizeof head, MSG_WAITALL), sizeof head);
-    ck_assert_uint_lt(head.len[0], sizeof response);
-    ck_assert_int_eq(recv(pair[0], response, head.len[0], MSG_WAITALL), (ssize_t)head.len[0]);
-    check_contains(response, "{\"calls\":1,");
+    ck_assert_int_eq(send(pair[0], &head, head_len, 0), (ssize_t)head_len);
+    ck_assert_int_eq(recv(pair[0], &head, sizeof head, 0), 0);
+    li_process_read(process);
     li_process_free(process);
+    check_contains(output, "the parent process uses version 1 of the worker protocol");
     close(pair[0]);
 }
 END_TEST
@@ -585,8 +605,9 @@ Suite *suite_workers(void)
     tcase_add_test(tcase, test_a_child_outlasts_sigterm);
     tcase_add_test(tcase, test_printf_in_a_child_goes_to_the_log_of_its_call);
     tcase_add_test(tcase, test_the_error_of_a_crash_ends_with_the_last_output_of_its_call);
-    tcase_add_test(tcase, test_a_child_of_release_0_8_keeps_working);
-    tcase_add_test(tcase, test_a_child_serves_a_parent_of_release_0_8);
+    tcase_add_test(tcase, test_the_head_of_a_call_keeps_its_layout);
+    tcase_add_test(tcase, test_a_parent_refuses_a_child_of_another_version);
+    tcase_add_test(tcase, test_a_child_refuses_a_parent_of_another_version);
     suite_add_tcase(suite, tcase);
     return suite;
 }
