@@ -13,7 +13,6 @@ enum { NAME_COLUMNS = 26, PREVIEW_COLUMNS = 40 };
 typedef struct quarantine_walk {
     jobs_client *client;
     int is_json;
-    int is_optional; /* an error response ends the walk silently; release 0.6 does not know the request */
     size_t n_rows;
     int status;
     const li_id *wanted; /* the given IDs, and which of them restore has found */
@@ -29,7 +28,7 @@ static int walk_quarantine(quarantine_walk *walk, const char *op,
     const jobs_request request = { .op = op, .cursor = cursor, .ids = walk->wanted, .n_ids = walk->n_wanted };
 
     do {
-        lii_json_value page = walk->is_optional ? jobs_try(walk->client, request) : jobs_ask(walk->client, request);
+        lii_json_value page = jobs_ask(walk->client, request);
         lii_json_value rows = cli_member(page, "rows");
         lii_json_value row;
 
@@ -91,7 +90,7 @@ static void mention_row(quarantine_walk *walk, lii_json_value row)
 void jobs_mention_quarantined(jobs_client *c, char **ids, size_t n_ids)
 {
     li_id wanted[LII_FAILED_BATCH];
-    quarantine_walk walk = { .client = c, .is_optional = 1, .wanted = wanted };
+    quarantine_walk walk = { .client = c, .wanted = wanted };
 
     for (size_t i = 0; i < n_ids && i < LII_FAILED_BATCH; i++)
         li_id_parse(ids[i], LI_Z, &wanted[walk.n_wanted++]);

@@ -12,7 +12,7 @@
  *     show                      id                              now_ms, job
  *     run-now, discard          id                              id
  *     cancel                    id                              id, was_running
- *     retry                     id                              id, new_id, duplicate
+ *     retry                     id                              id, new_id
  *     retry-batch               ids                             results, each with new_id or error
  *     queue-batch               ids                             the same, but the jobs also stay among the failed
  *     discard-batch             ids
@@ -434,7 +434,6 @@ static li_status control_retry(control_request *r)
 
     put_control_id(r, "id", &r->id);
     put_control_id(r, "new_id", &job.new_id);
-    put_control_flag(r, "duplicate", 0); /* release 0.6 deleted a job whose key was taken */
     if (status != LI_OK)
         return status;
     r->err = job.error;

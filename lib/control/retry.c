@@ -34,11 +34,9 @@ struct lii_retry_run {
     size_t next;  /* in jobs */
     lii_buf request;
     lii_json_writer out;
-    int is_one_by_one; /* the program has release 0.6, which knows no batches */
     size_t n_batch;
     const retry_job *batch[LII_FAILED_BATCH];
     lii_redrive results[LII_FAILED_BATCH];
-    int was_duplicate; /* release 0.6 has deleted the batch's job, because its key was taken */
     size_t n_removals;
     li_id removals[LII_FAILED_BATCH];
 };
@@ -150,15 +148,6 @@ static li_status ask_for_retry(lii_retry_run *run, lii_json_value *response, li_
     return status == LI_OK ? read_retry_error(*response, err) : status;
 }
 
-static li_status send_for_job(lii_retry_run *run, const char *op, const li_id *id, lii_json_value *response,
-                              li_error *err)
-{
-    begin_retry_request(run, op);
-    lii_json_key(&run->out, "id");
-    put_retry_id(run, id);
-    return send_retry_request(run, response, err);
-}
-
 /* ---- collecting */
 
 static void add_retry_job(lii_retry_run *run, lii_json_value listed)
@@ -167,8 +156,8 @@ static void add_retry_job(lii_retry_run *run, lii_json_value listed)
     retry_job job = { .id = retry_id(listed, "id"), .key_at = run->keys.len };
     int has_key = retry_member(listed, "unique_key").len != strlen("\"\"");
 
-    job.first_sent_ms = retry_number(listed, "first_sent_ms", retry_number(listed, "accepted_ms", 0));
-    job.sequence = retry_number(listed, "sequence", retry_number(listed, "failed_ms", 0));
+    job.first_sent_ms = retry_number(listed, "first_sent_ms", 0);
+    job.sequence = retry_number(listed, "sequence", 0);
     for (size_t i = 0; has_key && i < sizeof key_parts / sizeof key_parts[0]; i++) {
         lii_json_value part = retry_member(listed, key_parts[i]);
 
@@ -236,11 +225,17 @@ static li_status collect_job(lii_retry_run *run, const li_id *id, li_error *err)
 {
     retry_job other = { .id = *id };
     lii_json_value response;
-    li_status status = send_for_job(run, "show", id, &response, err);
-    lii_json_value job = retry_member(response, "job");
-    li_status shown = read_retry_error(response, NULL);
+    lii_json_value job;
+    li_status status;
+    li_status shown;
     char state[16];
 
+    begin_retry_request(run, "show");
+    lii_json_key(&run->out, "id");
+    put_retry_id(run, id);
+    status = send_retry_request(run, &response, err);
+    job = retry_member(response, "job");
+    shown = read_retry_error(response, NULL);
     if (shown != LI_OK && shown != LI_E_NOT_FOUND && shown != LI_E_CORRUPT)
         return read_retry_error(response, err);
     if (strcmp(retry_text(job, "state", state, sizeof state), "failed") == 0)
@@ -322,10 +317,10 @@ void li_private_retry_free(lii_retry_run *run)
 static int choose_retry_batch(lii_retry_run *run)
 {
     const retry_job *jobs = (const retry_job *)(void *)run->jobs.data;
-    size_t max = run->is_one_by_one ? 1 : LII_FAILED_BATCH;
+    size_t n_jobs = run->jobs.len / sizeof *jobs;
     int has_older = 0;
 
-    for (run->n_batch = 0; run->n_batch < max && run->next < run->jobs.len / sizeof *jobs; run->next++) {
+    for (run->n_batch = 0; run->n_batch < LII_FAILED_BATCH && run->next < n_jobs; run->next++) {
         const retry_job *job = &jobs[run->next];
 
         if (job->has_newer)
@@ -342,16 +337,6 @@ static void read_retry_result(lii_json_value response, lii_redrive *result)
     result->new_id = retry_id(response, "new_id");
     result->error = (li_error)LI_ERROR_INIT;
     read_retry_error(response, &result->error);
-}
-
-static li_status queue_one_job(lii_retry_run *run, li_error *err)
-{
-    lii_json_value response;
-    li_status status = send_for_job(run, "retry", &run->batch[0]->id, &response, err);
-
-    read_retry_result(response, &run->results[0]);
-    run->was_duplicate = retry_member(response, "duplicate").type == LII_JSON_TRUE;
-    return status;
 }
 
 static li_status queue_retry_batch(lii_retry_run *run, int keeps, li_error *err)
@@ -392,14 +377,6 @@ static li_status flush_retry_removals(lii_retry_run *run, li_error *err)
 
 static li_status remove_retried_job(lii_retry_run *run, const retry_job *job, li_error *err)
 {
-    if (run->is_one_by_one) {
-        lii_json_value response;
-        li_status status = send_for_job(run, "discard", &job->id, &response, err);
-
-        if (status != LI_OK || read_retry_error(response, NULL) == LI_E_NOT_FOUND)
-            return status;
-        return read_retry_error(response, err);
-    }
     run->removals[run->n_removals++] = job->id;
     return run->n_removals == LII_FAILED_BATCH ? flush_retry_removals(run, err) : LI_OK;
 }
@@ -422,7 +399,7 @@ static li_status remove_retried_batch(lii_retry_run *run, li_error *err)
 static void report_retry(const lii_retry_run *run, size_t i, li_retried_job_visitor each, void *user)
 {
     const lii_redrive *result = &run->results[i];
-    li_retried_job told = { sizeof told, run->batch[i]->id, result->new_id, NULL, run->was_duplicate, 0 };
+    li_retried_job told = { sizeof told, run->batch[i]->id, result->new_id, NULL, 0, 0 };
     char newest[LI_ID_TEXT_SIZE];
     li_error reason = LI_ERROR_INIT;
 
@@ -446,19 +423,13 @@ static void report_retry(const lii_retry_run *run, size_t i, li_retried_job_visi
 li_status li_private_retry_step(lii_retry_run *run, li_retried_job_visitor each, void *user, int *is_done,
                                 li_error *err)
 {
-    size_t first = run->next;
     int has_older = choose_retry_batch(run);
     li_status status;
 
     *is_done = run->n_batch == 0;
     if (*is_done)
         return LI_OK;
-    status = run->is_one_by_one ? queue_one_job(run, err) : queue_retry_batch(run, has_older, err);
-    if (status == LI_E_NOTSUP && !run->is_one_by_one) {
-        run->is_one_by_one = 1;
-        run->next = first;
-        return LI_OK;
-    }
+    status = queue_retry_batch(run, has_older, err);
     if (status == LI_OK && has_older)
         status = remove_retried_batch(run, err);
     for (size_t i = 0; i < run->n_batch && status == LI_OK; i++)

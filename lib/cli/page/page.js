@@ -54,7 +54,6 @@ async function change(request, describe) {
 }
 
 function describeRetry(result) {
-  if (result.duplicate) return `Discarded, because the pending job ${result.new_id} has its unique key.`;
   return `Queued again as ${result.new_id}.`;
 }
 
@@ -195,8 +194,7 @@ async function showOutboxErrors(cursor = "") {
   if (!$("#job").open) $("#job").showModal();
 }
 
-// A program of release 0.6 sends none of these members.
-function showOtherCounts({ outbox = [], destinations = [], outbox_error, destinations_error, now_ms }) {
+function showOtherCounts({ outbox, destinations, outbox_error, destinations_error, now_ms }) {
   const sendNow = () => change({ op: "run-records" }, (result) => `Made ${plural(result.records, "record")} due.`);
   const hasErrors = outbox.some((entry) => entry.errors > 0);
   fill(
