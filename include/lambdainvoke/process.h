@@ -123,10 +123,10 @@ LI_API void li_workers_free(li_executor *executor);
 /* Run the main loop of such a child. It reads invocations from standard input, and runs them with a function of this
  * engine, which it drives. If the engine was created with li_worker_logger, function logs go to standard output.
  *
- * The handler gets the parent's attempt, deadline and memory size, and can snooze or choose its retry. Both
- * processes need 0.9 for that. Sends, triggers, mappings and changes of a function's settings fail with LI_E_NOTSUP, unless
- * this engine has a durable queue. Standard input becomes /dev/null, and stdout is line-buffered. SIGTERM is ignored unless
- * it has a handler, and programs that the child starts inherit that.
+ * The handler gets the parent's attempt, deadline and memory size, and can snooze or choose its retry. Sends, triggers,
+ * mappings and changes of a function's settings fail with LI_E_NOTSUP, unless this engine has a durable queue. Standard input
+ * becomes /dev/null, and stdout is line-buffered. SIGTERM is ignored unless it has a handler, and programs that the child
+ * starts inherit that. If the parent's release uses another protocol, the child prints an error and this returns 1.
  * Returns: the exit status, which is 0 when the input has ended. */
 LI_API int32_t li_worker_main(li_engine *engine, const char *function, size_t function_len);
 LI_API const li_logger *li_worker_logger(void);

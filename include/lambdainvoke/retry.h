@@ -50,10 +50,7 @@ LI_API li_status li_retry_next(const li_retry_limits *limits, int32_t fault, uin
  * li_invocation_no_retry the policy is not asked.
  *
  * If next returns an error, li_retry_next decides instead, with the same limits. The engine logs one warning for each outage, and shows it in
- * li_engine_check_backends (REL-110).
- *
- * For the sake of policies of earlier releases, limits->size covers the backoff members only if the function has a backoff. If you set them
- * in a copy of the limits, set its size too. */
+ * li_engine_check_backends (REL-110). */
 typedef struct li_retry_policy_ops {
     size_t size;
     uint32_t version; /* 1 */

@@ -312,7 +312,7 @@ typedef struct li_source_ops {
     void (*backlog)(void *self, const li_source_lane *lane, li_source_backlog *backlog);
     /* Completes a record (batch.h) that the engine has filled in from its item, for example with headers. It must then call take once, and
      * return that result. Unlike the other methods, it runs on the threads of handlers, so it may use only the item and state that never
-     * changes. The members from reply_to on count only if take gets this record, and not a copy. NULL: the item has everything. */
+     * changes. take may get a copy of the record. NULL: the item has everything. */
     li_status (*read)(void *self, const li_item *item, struct li_batch_record *record, li_record_taker take, void *user);
 } li_source_ops;
 

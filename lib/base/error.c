@@ -11,8 +11,8 @@
 #define END_OF(member) (offsetof(li_error, member) + sizeof ((li_error *)NULL)->member)
 #define HAS(err, member) (usable_size(err) >= END_OF(member))
 
-/* Returns how many bytes of err may be written. A struct that was set to zero counts as one of release 0.1, which ends with its
- * text, because no program has a smaller one. */
+/* Returns how many bytes of err may be written. A struct that was set to zero has no size, and counts as one that ends
+ * with its text. */
 static size_t usable_size(const li_error *err)
 {
     if (!err || err->size > 4096)

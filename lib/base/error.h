@@ -5,7 +5,7 @@
 #include <lambdainvoke/status.h>
 
 /* err may be NULL. subject (len may be LI_Z, ptr NULL) is cut to fit; the text is formatted, cut, and always ends in NUL.
- * Only members within err->size are written; a size of 0 stands for the struct of release 0.1. Returns status. */
+ * Only members within err->size are written; a size of 0 stands for the members up to text. Returns status. */
 li_status lii_fail(li_error *err, li_status status, int32_t detail, const char *subject, size_t subject_len,
                    const char *format, ...) __attribute__((format(printf, 6, 7)));
 

@@ -10,6 +10,7 @@
 #include <lambdainvoke/event.h>
 
 #include "base/dates.h"
+#include "base/error.h"
 #include "base/outbox_view.h"
 #include "base/quarantine.h"
 
@@ -68,10 +69,19 @@ typedef struct lii_sharing {
     lii_outbox_view outbox;
 } lii_sharing;
 
+/* A queue of this library calls it first in its open, and may then read every member of the host. */
+static inline li_status lii_queue_host_check(const li_queue_host *host, li_error *err)
+{
+    if (host->size >= offsetof(li_queue_host, internal) + sizeof host->internal)
+        return LI_OK;
+    return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "host", "host->size must be sizeof(li_queue_host), but is %zu",
+                     host->size);
+}
+
 /* These two return NULL if the clock is virtual, or the host is no engine. */
 static inline lii_sharing *lii_sharing_of(const li_queue_host *host)
 {
-    return host && host->size > offsetof(li_queue_host, internal) ? host->internal : NULL;
+    return host ? host->internal : NULL;
 }
 
 static inline lii_dates *lii_dates_of(const li_queue_host *host)

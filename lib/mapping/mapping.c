@@ -86,7 +86,7 @@ static void *registry_make(li_engine *engine)
     return r;
 }
 
-/* Its table may be of an older caller, and end before the members that came later. */
+/* The table has not been validated, so its size may end before free. */
 void lii_source_free(li_source *source)
 {
     const li_source_ops *ops = source->ops;

@@ -24,7 +24,7 @@ static uint32_t pollers(lii_json_value config, const char *name, int64_t number)
     return 0;
 }
 
-/* ESM-75, 76, 241. A queue without traits that is not SQS does not scale, as in release 0.1. */
+/* ESM-75, 76, 241. A queue without traits that is not SQS does not scale. */
 static void read_concurrency(const li_mapping *m, lii_plan_options *o)
 {
     lii_json_value config = lii_mapping_property(m, "ProvisionedPollerConfig");

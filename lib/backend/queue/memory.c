@@ -11,7 +11,10 @@ enum { FIRST_LANES = 16 };
 static LII_COLD li_status queue_open(void *self, const li_queue_host *host, li_error *err)
 {
     lii_memory_queue *q = self;
+    li_status status = lii_queue_host_check(host, err);
 
+    if (status != LI_OK)
+        return status;
     if (q->host != NULL)
         return lii_error(err, LI_E_BUSY, LI_DETAIL_NONE, "memory", "the queue is already in use by another engine");
     q->host = host;

@@ -3,22 +3,19 @@
 #ifndef LII_CONNECTOR_ACCESS_LATEST_H
 #define LII_CONNECTOR_ACCESS_LATEST_H
 
-#include <stddef.h>
-
 #include <lambdainvoke/source.h>
 
 /* Returns 1 for a mapping at LATEST that existed before it opened this source, because it has been updated or
  * restored. */
 static inline int lii_source_is_resumed(const li_source_host *host)
 {
-    return host->size >= offsetof(li_source_host, from) + sizeof(void *) && host->from &&
-           host->from->kind == LI_POSITION_LATEST && host->from->time_ms > 0;
+    return host->from && host->from->kind == LI_POSITION_LATEST && host->from->time_ms > 0;
 }
 
-/* The date by the engine's clock. A host from before 0.5 has only one time. */
+/* The date by the engine's clock. A test's host may lack date_ms. */
 static inline uint64_t lii_source_date_ms(const li_source_host *host)
 {
-    if (host->size > offsetof(li_source_host, date_ms) && host->date_ms)
+    if (host->date_ms)
         return host->date_ms(host->host);
     return host->now_ms(host->host);
 }

@@ -333,10 +333,8 @@ static li_status put(const li_record *record, void *self, void (*write)(const li
     lii_aws_request_begin(&d->request, endpoint, region[0] ? region : guess_region(endpoint));
     d->endpoint = endpoint;
     d->target = lii_measured(record->target);
-    if (record->size >= offsetof(li_record, error_size) + sizeof record->error_size) {
-        d->error = record->error;
-        d->error_size = record->error_size;
-    }
+    d->error = record->error;
+    d->error_size = record->error_size;
     d->request.done = delivered;
     d->request.user = d;
     d->done = done;

@@ -7,6 +7,7 @@
 
 #include "base/empty_methods.h"
 #include "base/random.h"
+#include "connector/access/incident.h"
 #include "json/scan.h"
 #include "json/write.h"
 
@@ -415,8 +416,10 @@ static li_status sqs_open(void *self, const li_source_host *host, li_error *err)
 {
     lii_sqs_source *s = self;
     lii_aws_readers *readers = lii_aws_readers_of(s->endpoint->client);
-    li_status status = LI_OK;
+    li_status status = lii_host_check(host, err);
 
+    if (status != LI_OK)
+        return status;
     pthread_mutex_lock(&readers->lock);
     leave(s, readers);
     s->next_open = readers->first;

@@ -256,9 +256,8 @@ li_status lii_sqs_consumer_open(li_engine *engine, li_part_consumer *c, li_error
         return status;
     }
     c->source = lii_sqs_source_adopt(consumer);
-    if (c->size > offsetof(li_part_consumer, internal))
-        c->internal = &consumer_ops;
-    if (c->size > offsetof(li_part_consumer, options) && c->options)
+    c->internal = &consumer_ops;
+    if (c->options)
         consumer->source->pace.is_in_order = (c->options->flags & LI_CONSUME_IN_ORDER) != 0;
     if (c->dead_letters)
         open_destination(c, consumer);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/time.h"
+#include "connector/access/incident.h"
 #include "connector/access/latest.h"
 
 enum { WAIT_MS = 3000, FETCH_BYTES = 10485760 };
@@ -83,9 +84,13 @@ li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
 {
     lii_shard_source *s = self;
     uint64_t now_ms = lii_aws_real_ms();
-    uint64_t age_ms = lii_source_age_ms(host);
+    li_status status = lii_host_check(host, err);
+    uint64_t age_ms;
     int is_missing;
 
+    if (status != LI_OK)
+        return status;
+    age_ms = lii_source_age_ms(host);
     pthread_mutex_lock(&s->lock);
     s->host = host;
     s->latest_ms = now_ms > age_ms ? now_ms - age_ms : 0;

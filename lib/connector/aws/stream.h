@@ -6,8 +6,8 @@
  * the last record (ESM-109, 273). A position without a record is a time, written @MILLISECONDS.
  *
  * The position that the mapping stores is that text, a NUL byte, and the stream's creation time in milliseconds. A
- * position is discarded only when the stream turns out to be newer. Release 0.2 stores no creation time and reads up to
- * the NUL, so both releases can share a store.
+ * position is discarded only when the stream turns out to be newer. A position that release 0.2 has stored has no
+ * creation time.
  *
  * A position inside an aggregated record is the position before that record, another NUL byte, and the two numbers of
  * lii_shards_part. */

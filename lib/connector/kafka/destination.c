@@ -38,7 +38,7 @@ static li_status add_destination(const lii_kafka *k)
 li_status lii_kafka_destination_open(lii_kafka *k, li_error *err)
 {
     static const char scheme[] = "kafka://";
-    const char *target = lii_kafka_host_reports(k->host) ? k->host->on_failure : NULL;
+    const char *target = k->host->on_failure;
     li_status status;
 
     if (!target || k->own || strncmp(target, scheme, sizeof scheme - 1) != 0)

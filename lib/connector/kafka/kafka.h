@@ -266,12 +266,6 @@ static inline lii_kafka_lane *lii_kafka_lane_at(const lii_kafka_topic *topic, in
     return topic && (size_t)partition < topic->n_partitions ? topic->by_partition[partition] : NULL;
 }
 
-/* Whether the host has the members of release 0.7. */
-static inline int lii_kafka_host_reports(const li_source_host *host)
-{
-    return host->size > offsetof(li_source_host, is_stored) && host->report;
-}
-
 /* ---- source.c */
 lii_kafka_lane *lii_kafka_lane_of(const lii_kafka *k, const li_source_lane *like); /* NULL: it was never assigned */
 li_status lii_kafka_check_topic(li_slice topic, li_error *err);

@@ -141,7 +141,7 @@ int lii_kafka_lag_update(lii_kafka *k)
     if (is_disconnected && n_known > 0 && n_known == ends->cnt)
         lii_kafka_trouble(k, RD_KAFKA_RESP_ERR_NO_ERROR, NULL);
     rd_kafka_topic_partition_list_destroy(ends);
-    if (n_known > 0 && k->host->size > offsetof(li_source_host, measure) && k->host->measure)
+    if (n_known > 0 && k->host->measure)
         k->host->measure(k->host->host, "OffsetLag", sum);
     return 1;
 }

@@ -15,7 +15,7 @@ void lii_kafka_report(const li_source_host *host, int32_t incident, const lii_ka
     char text[LINE_SIZE];
     va_list arguments;
 
-    if (!lii_kafka_host_reports(host))
+    if (!host->report)
         return;
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/options.h"
 #include "base/os.h"
+#include "connector/access/incident.h"
 #include "connector/access/latest.h"
 #include "connector/kafka/login.h"
 
@@ -18,7 +19,7 @@ static void check_group(const lii_kafka *k)
     if (setting[0] && strcmp(setting, group) != 0)
         lii_kafka_report(k->host, LI_SOURCE_WARNING, NULL, 0,
                          "the setting group.id is ignored; set ConsumerGroupId, or the option group in C");
-    if (!k->group && lii_kafka_host_reports(k->host) && !k->host->is_stored)
+    if (!k->group && !k->host->is_stored)
         lii_kafka_report(
             k->host, LI_SOURCE_WARNING, NULL, 0,
             "the mapping names no consumer group and is not stored, so a restart will forget its position in %s; set ConsumerGroupId, or li_kafka_options.group in C",
@@ -28,11 +29,12 @@ static void check_group(const lii_kafka *k)
 static li_status kafka_open(void *self, const li_source_host *host, li_error *err)
 {
     lii_kafka *k = self;
-    li_status status;
+    li_status status = lii_host_check(host, err);
 
-    if (host->size < offsetof(li_source_host, from) + sizeof(void *) || !host->from)
-        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
-                        "the Kafka source needs a li_source_host of release 0.2 or later");
+    if (status != LI_OK)
+        return status;
+    if (!host->from)
+        return lii_is_null(err, "host->from");
     k->host = host;
     k->metadata = k->own ? lii_alloc(&k->allocator, sizeof *k->metadata) : NULL;
     if (k->own && !k->metadata)

@@ -262,7 +262,7 @@ static li_status produce(rd_kafka_t *client, const char *topic, const li_record 
 
 static lii_kafka_producer *producer_of_locked(const lii_kafka_topics *t, const li_record *record)
 {
-    const lii_kafka *k = record->size >= offsetof(li_record, mapping) + sizeof record->mapping ? t->first : NULL;
+    const lii_kafka *k = t->first;
 
     while (k && !lii_slice_is(lii_measured(record->mapping), k->host->uuid))
         k = k->next;
@@ -273,7 +273,6 @@ li_status lii_kafka_topics_put(lii_kafka_topics *t, lii_kafka_producer *usual, c
                                li_destination_done done, void *user, li_error *err)
 {
     static const char scheme[] = "kafka://";
-    int has_error = record->size >= offsetof(li_record, error_size) + sizeof record->error_size;
     char topic[LII_KAFKA_TOPIC_MOST + 1];
     size_t len = record->target.len;
     lii_kafka_producer *p;
@@ -288,11 +287,7 @@ li_status lii_kafka_topics_put(lii_kafka_topics *t, lii_kafka_producer *usual, c
     d = lii_alloc(&lii_malloc_allocator, sizeof *d);
     if (!d)
         return lii_no_memory(err, "a message");
-    *d = (delivery){ done, user, NULL, 0 };
-    if (has_error) {
-        d->error = record->error;
-        d->error_size = record->error_size;
-    }
+    *d = (delivery){ done, user, record->error, record->error_size };
     pthread_mutex_lock(&t->lock);
     p = producer_of_locked(t, record);
     if (!p)

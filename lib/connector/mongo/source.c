@@ -19,11 +19,13 @@ static li_status mongo_open(void *self, const li_source_host *host, li_error *er
 {
     lii_mongo *s = self;
     lii_mongo_server *server = s->server;
+    li_status status = lii_host_check(host, err);
     int failed;
 
-    if (host->size < offsetof(li_source_host, measure) + sizeof(void *) || !host->state)
-        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
-                        "a change stream needs a li_source_host of release 0.2 or later");
+    if (status != LI_OK)
+        return status;
+    if (!host->state)
+        return lii_is_null(err, "host->state");
     pthread_mutex_lock(&server->lock);
     s->host = host;
     s->told = LI_OK;

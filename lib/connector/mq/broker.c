@@ -122,12 +122,16 @@ void *lii_broker_new(size_t size, const li_allocator *allocator, const lii_broke
 
 li_status lii_broker_open(void *self, const li_source_host *host, li_error *err)
 {
-    if (host->size < offsetof(li_source_host, uuid) + sizeof host->uuid || !host->state)
-        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL, 0,
-                        "a broker source needs a li_source_host of release 0.2 or later");
-    ((lii_broker *)self)->host = host;
-    ((lii_broker *)self)->is_consumer = host->size > offsetof(li_source_host, is_consumer) && host->is_consumer;
-    lii_access_watch(((lii_broker *)self)->access, host, LI_SOURCE_READY);
+    lii_broker *b = self;
+    li_status status = lii_host_check(host, err);
+
+    if (status != LI_OK)
+        return status;
+    if (!host->state)
+        return lii_is_null(err, "host->state");
+    b->host = host;
+    b->is_consumer = host->is_consumer;
+    lii_access_watch(b->access, host, LI_SOURCE_READY);
     return LI_OK;
 }
 

@@ -111,9 +111,7 @@ static uint32_t affordable_prefetch(const lii_rabbit *r)
 /* The messages that the mapping has, apart from those that wait for a retry. */
 static size_t count_active(const lii_rabbit *r, const li_fetch *fetch)
 {
-    size_t n_retried = fetch->size > offsetof(li_fetch, n_retried) ? fetch->n_retried : 0;
-
-    return r->n_fetched - smaller(n_retried, r->n_fetched);
+    return r->n_fetched - smaller(fetch->n_retried, r->n_fetched);
 }
 
 /* Each worker has a batch, and one more is gathered. Pending handlers can have more batches than there are workers. */
@@ -376,7 +374,7 @@ static void requeue_returned(lii_rabbit *r)
 void lii_rabbit_consumer_prepare(lii_rabbit *r, const li_fetch *fetch)
 {
     uint32_t prefetch = wanted_prefetch(r, fetch);
-    int holds_only_failed = fetch->size > offsetof(li_fetch, n_retried) && fetch->n_retried >= r->n_out;
+    int holds_only_failed = fetch->n_retried >= r->n_out;
     int is_blocked = holds_only_failed && room_of(&r->subscription) == 0 && ignores_extras(r);
 
     requeue_returned(r);
@@ -548,7 +546,7 @@ li_status lii_rabbit_consumer_open(li_engine *engine, li_part_consumer *c, li_er
     status = lii_broker_open_uri(c->where, c->name, lii_rabbit_schemes, lii_rabbit_make, &source, err);
     if (status != LI_OK)
         return status;
-    if (c->size > offsetof(li_part_consumer, options) && c->options)
+    if (c->options)
         status = read_options(source.self, c->options, err);
     if (status == LI_OK && c->dead_letters)
         status = open_dead_letters(c, source.self, err);
@@ -558,7 +556,6 @@ li_status lii_rabbit_consumer_open(li_engine *engine, li_part_consumer *c, li_er
     }
     snprintf(c->source_arn, sizeof c->source_arn, "%s", ((const lii_broker *)source.self)->arn);
     c->source = source;
-    if (c->size > offsetof(li_part_consumer, internal))
-        c->internal = &consumer_ops;
+    c->internal = &consumer_ops;
     return LI_OK;
 }

@@ -274,11 +274,9 @@ static li_status rabbit_read_record(void *self, const li_item *item, li_batch_re
     (void)self;
     record->exchange = lii_piece(m->envelope.data, m->exchange_len);
     record->routing_key = lii_piece(m->envelope.data + m->exchange_len, m->routing_key_len);
-    if (record->size > offsetof(li_batch_record, content_type)) {
-        record->reply_to = property_of(m, m->reply_to);
-        record->correlation_id = property_of(m, m->correlation_id);
-        record->content_type = property_of(m, m->content_type);
-    }
+    record->reply_to = property_of(m, m->reply_to);
+    record->correlation_id = property_of(m, m->correlation_id);
+    record->content_type = property_of(m, m->content_type);
     return lii_message_read(&m->event, record, lii_piece(m->envelope.data + at, m->envelope.len - at), take, user);
 }
 

@@ -134,9 +134,6 @@ void lii_retry_rules_of(lii_lane *lane, lii_retry_rules *rules)
     if (config)
         apply_config(config, rules);
     pthread_mutex_unlock(&engine->lock);
-    /* A policy of an earlier release may copy the limits into its shorter struct, and pass that to li_retry_next. */
-    if (rules->limits.backoff_ms == 0)
-        rules->limits.size = offsetof(li_retry_limits, backoff_ms);
 }
 
 /* If the policy fails, the default one decides, so that the event keeps its retries. If a closed engine must not call the

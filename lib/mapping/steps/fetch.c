@@ -259,7 +259,7 @@ static uint64_t next_ready_ms(const lii_partition *partition, uint64_t now_ms)
     return now_ms + 1;
 }
 
-/* A source without traits gets cleared items, as in release 0.1. */
+/* A source without traits gets cleared items, so it may leave members unset. */
 static li_status call_source(lii_partition *partition, size_t max, size_t wanted, lii_fetched **out)
 {
     lii_poller *p = partition->poller;

@@ -497,7 +497,7 @@ static void scale(const lii_polled_batch *b, uint64_t now_ms)
 }
 
 /* 1: the explorer delivers a batch again that has succeeded, if possible after the consequences of the first delivery.
- * It is still in flight, so the order holds. Release 0.4 had this point only if there was time for a whole timeout. */
+ * It is still in flight, so the order holds. */
 static int explore_duplicate(lii_polled_batch *b)
 {
     const lii_poller *p = b->poller;
@@ -511,7 +511,7 @@ static int explore_duplicate(lii_polled_batch *b)
         lii_explore_note_expiry(p->engine);
     if (b->is_repeated || p->options.tumbling_ms || !has_time_for(b, 0))
         return 0;
-    if (!is_hidden_for(b, p->timeout_ms))
+    if (!is_hidden_for(b, p->timeout_ms)) /* stored replay tokens do not count this point */
         possible |= LII_EXPLORE_EXTRA;
     if (!lii_explore_delivery(p->engine, p->mapping->name, "a batch", possible))
         return 0;

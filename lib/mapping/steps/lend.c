@@ -11,13 +11,15 @@ typedef struct taking {
     li_status status;
 } taking;
 
-/* A source of release 0.7 may pass a copy, which is shorter than its size says. */
+/* The source may pass a copy of the record that it has got. */
 static li_status take_record(void *user, const li_batch_record *record, li_slice properties)
 {
     taking *t = user;
 
-    if (record != t->record)
-        memcpy(t->record, record, offsetof(li_batch_record, reply_to));
+    if (record != t->record) {
+        memcpy(t->record, record, record->size < sizeof *record ? record->size : sizeof *record);
+        t->record->size = sizeof *record;
+    }
     t->status = lii_records_add(t->records, t->record, t->item->identifier, properties);
     return t->status;
 }

@@ -199,7 +199,7 @@ static void write_ids(lii_buf *out, const lii_decoded *d)
     }
 }
 
-/* Other events leave out a missing key. Those of a topic in memory keep it here, because the released manuals show that output. */
+/* Other events leave out a missing key. Those of a topic in memory keep it here, because the guides show that output. */
 static void write_null_key(lii_buf *out, const char **from, lii_json_value record)
 {
     lii_json_value before = lii_json_get(record, "timestampType", LI_Z);

@@ -147,7 +147,7 @@ static void remember(const lii_partition *queue, const li_item *const *items, si
 
 /* A message with a visibility timeout comes again by itself if it could not be settled. After a deletion that is a
  * duplicate, and not an error (ESM-77). Any other message would be stranded, so its call is repeated. A source without
- * traits counts as one with a visibility timeout, and gets at most ten deletions or one retry in a call, as in 0.1. */
+ * traits counts as one with a visibility timeout, and gets at most ten deletions or one retry in a call. */
 void lii_settle(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms)
 {
     const li_source_ops *ops = &queue->poller->mapping->ops;

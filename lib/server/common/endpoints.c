@@ -49,7 +49,7 @@ static void refuse_all(const li_part *const *parts, size_t n_parts, li_slice ser
     size_t i;
 
     for (i = 0; i < n_parts; i++)
-        if (parts[i]->size >= sizeof *parts[i] && parts[i]->services)
+        if (parts[i]->services)
             snprintf(known + strlen(known), sizeof known - strlen(known), " %s", parts[i]->services);
     snprintf(err->text, sizeof err->text,
              "--endpoint: no connector is installed for the service \"%.*s\"; available services:%.100s", service_len,
@@ -120,7 +120,7 @@ li_status endpoints_connect(const server_options *o, li_engine *engine, const li
     for (k = 0; status == LI_OK && k < n_parts; k++) {
         n = 0;
         for (i = 0; i < o->n_endpoints; i++)
-            if (parts[k]->size >= sizeof *parts[k] && is_word(parts[k]->services, endpoints[i].service)) {
+            if (is_word(parts[k]->services, endpoints[i].service)) {
                 its[n++] = endpoints[i];
                 is_known[i] = 1;
             }
@@ -210,7 +210,7 @@ li_status endpoints_ask(const server_options *o, const char *uri, const char *se
 
     if (answer)
         *answer = NULL;
-    while (k < n && !(parts[k]->size >= sizeof *parts[k] && parts[k]->ask))
+    while (k < n && !parts[k]->ask)
         k++;
     if (!uri || k == n)
         return LI_E_NOTSUP;

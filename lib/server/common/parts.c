@@ -56,6 +56,7 @@ static int is_wanted(const server_options *o, const char *part)
     return o->queue && !is_scheme(o->queue, "sqlite:") && !is_scheme(o->queue, "memory:");
 }
 
+/* It leaves out a library whose li_part is shorter than ours, so callers may read every member. */
 size_t parts_list(const server_options *o, const li_part *parts[8])
 {
     const li_part *(*get)(void);
@@ -68,7 +69,7 @@ size_t parts_list(const server_options *o, const li_part *parts[8])
             continue;
         snprintf(name, sizeof name, "li_part_%s", names[i]);
         find(load(names[i]), name, &get);
-        if (get)
+        if (get && get()->size >= sizeof(li_part))
             parts[n++] = get();
     }
     return n;

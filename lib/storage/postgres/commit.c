@@ -151,7 +151,7 @@ static void tell_known(lii_pg *q, const li_event_header *h, const PGresult *foun
     memcpy(id.bytes, lii_pg_bytes(found, row, 3).ptr, sizeof id.bytes);
     if (!is_unique)
         host->key(host->engine, h->lane, key.ptr, key.len, &id, lii_pg_from_db(q, lii_pg_number(found, row, 4)));
-    else if (host->size > offsetof(li_queue_host, unique_key) && host->unique_key)
+    else if (host->unique_key)
         host->unique_key(host->engine, h->lane, key.ptr, key.len, &id);
 }
 

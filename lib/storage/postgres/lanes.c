@@ -170,7 +170,7 @@ int lii_pg_tell_lane(lii_pg *q, uint32_t number)
     pthread_mutex_lock(&q->lock);
     name = q->locked.lanes[number].is_asked_for ? NULL : q->locked.lanes[number].name;
     pthread_mutex_unlock(&q->lock);
-    if (!name || host->size < offsetof(li_queue_host, found) + sizeof host->found || !host->found)
+    if (!name || !host->found)
         return 0;
     host->found(host->engine, name);
     return 1;

@@ -465,13 +465,15 @@ static const lii_sharing_ops sharing_ops = {
 static li_status queue_open(void *self, const li_queue_host *host, li_error *err)
 {
     lii_pg *q = self;
-    li_status status;
+    li_status status = lii_queue_host_check(host, err);
 
+    if (status != LI_OK)
+        return status;
     if (q->host)
         return lii_fail(err, LI_E_BUSY, LI_DETAIL_NONE, NULL, 0, "%s: this queue is already in use by another engine",
                         q->place);
     q->host = host;
-    q->sharing = host->size > offsetof(li_queue_host, internal) ? host->internal : NULL;
+    q->sharing = host->internal;
     pthread_mutex_lock(&q->keep.lock);
     status = lii_pg_host_begin(q, err);
     if (status == LI_OK)

@@ -1,6 +1,5 @@
 /* keys.c - idempotency keys: written with the events that have them, kept for their window, told when the file is opened. Unique keys are
  * stored only in their events, and told then too. */
-#include <stddef.h>
 #include <string.h>
 
 #include "base/tail.h"
@@ -8,7 +7,7 @@
 
 static int are_kept(const lii_sq *q)
 {
-    return q->host->size >= offsetof(li_queue_host, found) && q->host->key && q->host->keys_since;
+    return q->host->key && q->host->keys_since;
 }
 
 static uint32_t sum_of(const lii_sq *q, uint32_t lane, li_slice key, const void *id, uint64_t accepted_ms)
@@ -81,7 +80,7 @@ li_status lii_sq_unique_key_tell(lii_sq *q, const li_event_header *h, const char
     li_slice key = lii_tail_seek(tail, h->tail_len, LI_TAIL_UNIQUE_KEY);
     li_status status;
 
-    if (key.len == 0 || q->host->size <= offsetof(li_queue_host, unique_key) || !q->host->unique_key)
+    if (key.len == 0 || !q->host->unique_key)
         return LI_OK;
     pthread_mutex_unlock(&q->lock);      /* the host has a lock of its own, which is taken before ours */
     status = q->host->unique_key(q->host->engine, h->lane, key.ptr, key.len, &h->id);

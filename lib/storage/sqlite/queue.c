@@ -107,8 +107,10 @@ static void expire_locked(lii_sq *q, lii_sq_lane *lane, uint64_t now_ms)
 static li_status queue_open(void *self, const li_queue_host *host, li_error *err)
 {
     lii_sq *q = self;
-    li_status status;
+    li_status status = lii_queue_host_check(host, err);
 
+    if (status != LI_OK)
+        return status;
     if (q->host)
         return lii_fail(err, LI_E_BUSY, LI_DETAIL_SQLITE_BUSY, q->path, LI_Z,
                         "the queue of %s is already in use by another engine", q->path);

@@ -223,30 +223,29 @@ START_TEST(test_a_synchronous_invocation_is_told_that_it_has_no_retries)
 }
 END_TEST
 
-/* A policy that was compiled with release 0.3: it copies the limits into its shorter struct, and asks for 4 retries. */
+/* A policy that changes a copy of the limits. */
 static li_status four_retries(void *self, const li_retry_limits *limits, int32_t fault, uint32_t failures,
                               uint64_t age_ms, uint64_t random, int32_t *verdict, uint64_t *wait_ms)
 {
-    li_retry_limits copy;
+    li_retry_limits copy = *limits;
 
     (void)self;
     (void)random;
-    memset(&copy, 0x55, sizeof copy);
-    memcpy(&copy, limits, offsetof(li_retry_limits, backoff_ms));
+    ck_assert_uint_eq(limits->size, sizeof *limits);
     copy.max_retries = 4;
     return li_retry_next(&copy, fault, failures, age_ms, verdict, wait_ms);
 }
 
-static void use_old_policy(li_engine_options *options)
+static void use_own_policy(li_engine_options *options)
 {
     static const li_retry_policy_ops ops = { sizeof ops, 1, 0, "four", four_retries, NULL };
 
     options->retry.ops = &ops;
 }
 
-START_TEST(test_a_policy_of_an_earlier_release_gets_four_retries_and_the_handlers_wait)
+START_TEST(test_an_own_policy_gets_four_retries_and_the_handlers_wait)
 {
-    open_storage = use_old_policy;
+    open_storage = use_own_policy;
     restart();
     open_storage = NULL;
     submit_wish("7");
@@ -272,8 +271,8 @@ START_TEST(test_a_delay_that_cannot_be_kept_is_refused)
 }
 END_TEST
 
-/* A durable queue of an earlier release, which would not report its unique keys after a restart. */
-static void use_old_queue(li_engine_options *options)
+/* A durable queue that would not report its unique keys after a restart. */
+static void use_queue_without_keys(li_engine_options *options)
 {
     static li_queue_ops ops;
 
@@ -291,7 +290,7 @@ START_TEST(test_a_unique_key_that_cannot_be_kept_is_refused)
     ck_assert_int_eq(li_invoke_event(w.engine, "scripted", LI_Z, "1", 1, &options, NULL, &why), LI_E_VALIDATION);
     options.unique_key = options.idempotency_key = li_z("k");
     ck_assert_int_eq(li_invoke_event(w.engine, "scripted", LI_Z, "1", 1, &options, NULL, &why), LI_E_INVALID);
-    open_storage = use_old_queue;
+    open_storage = use_queue_without_keys;
     restart();
     open_storage = NULL;
     options.idempotency_key.ptr = NULL;
@@ -500,7 +499,7 @@ Suite *suite_jobs(void)
     tcase_add_test(tcase, test_the_maximum_age_is_compared_with_the_wait_that_the_handler_asked_for);
     tcase_add_test(tcase, test_no_retry_makes_only_that_events_failure_final);
     tcase_add_test(tcase, test_a_synchronous_invocation_is_told_that_it_has_no_retries);
-    tcase_add_test(tcase, test_a_policy_of_an_earlier_release_gets_four_retries_and_the_handlers_wait);
+    tcase_add_test(tcase, test_an_own_policy_gets_four_retries_and_the_handlers_wait);
     tcase_add_test(tcase, test_a_delay_that_cannot_be_kept_is_refused);
     tcase_add_test(tcase, test_a_unique_key_that_cannot_be_kept_is_refused);
     tcase_add_test(tcase, test_an_attempt_that_has_lost_its_lease_reads_no_tail_and_stores_no_failure);

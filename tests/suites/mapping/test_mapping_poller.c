@@ -1,5 +1,5 @@
 /* test_mapping_poller.c - what all mappings have in common because they share one poller: FIFO queues scale, back off
- * and count as standard queues do, sources without traits keep the contract of release 0.1, and the stored mappings of
+ * and count as standard queues do, sources without traits keep their simpler contract, and the stored mappings of
  * all releases load. */
 #define TIMEOUT_MS 30000
 #include <lambdainvoke/sources.h>
@@ -228,7 +228,7 @@ START_TEST(test_esm_51_esm_91_messages_that_do_not_fit_run_concurrently_unless_t
 }
 END_TEST
 
-/* ---- a source of release 0.1 */
+/* ---- a source without traits */
 
 static struct {
     int n_left, n_starts, n_done;
@@ -319,7 +319,7 @@ static const li_source_ops old_ops = { .size = offsetof(li_source_ops, traits),
                                        .stop = old_stop,
                                        .close = old_close };
 
-START_TEST(test_esm_350_a_source_without_traits_keeps_the_contract_of_release_0_1)
+START_TEST(test_esm_350_a_source_without_traits_keeps_its_simpler_contract)
 {
     li_mapping_spec spec = spec_of("arn:own:old", 100);
     const char *uuid;
@@ -630,7 +630,7 @@ Suite *suite_mapping_poller(void)
     tcase_add_loop_test(t, test_esm_80_standard_and_fifo_queues_back_off_on_errors_and_recover, 0, 2);
     tcase_add_loop_test(t, test_esm_77_esm_243_deleted_event_count_has_only_the_messages_that_were_deleted, 0, 2);
     tcase_add_loop_test(t, test_esm_51_esm_91_messages_that_do_not_fit_run_concurrently_unless_they_have_groups, 0, 2);
-    tcase_add_test(t, test_esm_350_a_source_without_traits_keeps_the_contract_of_release_0_1);
+    tcase_add_test(t, test_esm_350_a_source_without_traits_keeps_its_simpler_contract);
     tcase_add_test(t, test_a_call_on_one_engine_does_not_change_what_another_accepts);
     tcase_add_test(t, test_rel_110_a_stored_mapping_opens_its_source_again_after_an_outage);
     tcase_add_test(t, test_a_broker_in_poll_mode_that_no_caller_has_read_does_not_hold_up_a_shutdown);

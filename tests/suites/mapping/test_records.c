@@ -631,7 +631,7 @@ START_TEST(test_a_worker_may_use_its_batch_after_a_timeout_and_the_record_comes_
 }
 END_TEST
 
-/* ---- a source that was written for release 0.1: a queue that holds one message */
+/* ---- a source without traits: a queue that holds one message */
 
 static struct {
     const char *waiting;

@@ -711,7 +711,7 @@ START_TEST(test_esm_105_a_change_before_the_lanes_are_known_does_not_begin_with_
 }
 END_TEST
 
-/* Like the sources that were written for releases before 0.5, it takes the arrival from host->now_ms. */
+/* A source without LI_SOURCE_DATES takes the arrival from host->now_ms. */
 START_TEST(test_a_step_of_the_wall_clock_expires_no_record)
 {
     li_mapping_spec spec = usual();
