@@ -30,8 +30,8 @@
  *
  * The suites of queues, stores and sources end with the rule "model". It runs random sequences of calls, crashes and restarts, and compares
  * each result with a model. A failure reports the shortest sequence that was found, and its seed. The default seeds are fixed; the members seed and
- * n_seeds of li_contract select others. The default is 13 seeds for a queue, and 8 for a store or source. With fail_writes, each seed has 40 short
- * sequences instead of 2, beside its long one.
+ * n_seeds of li_contract select others. The default is 13 seeds for a queue, and 8 for a store or source. Each seed has one long sequence,
+ * and for a queue 40 short ones too.
  *
  * The environment of a source, li_contract_source_env, has these members. Each function gets its user.
  *
@@ -45,10 +45,7 @@
  *   n_many    the most records that a rule puts into one source
  *   n_rounds  the most calls of work for one record (default: 1000)
  *
- * To test several shards, give the source several in open, and let put choose the shard from group. Equal groups must get the same shard.
- *
- * The rules "model", "one-owner", "reconnect", "same-id", "over-limit", "jobs", "replace", "failed-index" and "unlocked" always report a failure,
- * but they report and count a success only if li_contract_init has selected them by name. */
+ * To test several shards, give the source several in open, and let put choose the shard from group. Equal groups must get the same shard. */
 #ifndef LAMBDAINVOKE_CONTRACT_H
 #define LAMBDAINVOKE_CONTRACT_H
 

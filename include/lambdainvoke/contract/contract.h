@@ -40,7 +40,7 @@ typedef struct li_contract {
      * not run. Raise the limits in your environment to run all of it. */
     uint32_t n_refused;
     /* These functions get the user of the suite's environment. Set them after li_contract_init. They are not members of the environments,
-     * because released programs fill those in without clearing them.
+     * because a program may fill those in without clearing them.
      * The first two create a second backend on the storage of the open one, or return LI_E_BUSY. The suite calls its open and its free.
      * NULL: the rule "one-owner" does not run. */
     li_status (*open_second_queue)(void *user, struct li_queue *queue);
@@ -152,21 +152,12 @@ static inline void li_contract_not_claimed(li_contract *c)
         c->report(c->user, c->suite, c->rule, LI_CONTRACT_NOT_CLAIMED, "");
 }
 
-/* Ends a rule that was added after release 0.5. Its success is reported and counted only if the rule was selected by name, because
- * released programs print and compare the number of passed rules. */
-static inline void li_contract_end_quietly(li_contract *c)
-{
-    if (c->only)
-        li_contract_end(c);
-}
-
-/* Like li_contract_begin, for such a rule that needs optional functions of the environment. Without them it is skipped, and counted as not
- * claimed only if it was selected by name. */
+/* Like li_contract_begin, for a rule that needs optional functions of the environment. Without them it is not claimed. */
 static inline int li_contract_begin_if(li_contract *c, const char *suite, const char *rule, int has_functions)
 {
     if (!li_contract_begin(c, suite, rule))
         return 0;
-    if (!has_functions && c->only)
+    if (!has_functions)
         li_contract_not_claimed(c);
     return has_functions;
 }
@@ -176,8 +167,7 @@ static inline int li_contract_needs(li_contract *c, int has_methods)
 {
     if (has_methods)
         return 1;
-    if (c->only)
-        li_contract_not_claimed(c);
+    li_contract_not_claimed(c);
     c->has_failed = 1; /* so that it gets no other verdict */
     return 0;
 }

@@ -25,7 +25,7 @@ extern "C" {
 
 enum { LI_MODEL_STEPS = 192, LI_MODEL_PROBLEM = 640, LI_MODEL_LINE = 320, LI_MODEL_STORY = 8192 };
 
-/* The rules of release 0.5 make every queue and store hold this many small events or rows. */
+/* The other rules make every queue and store hold this many small events or rows. */
 enum { LI_MODEL_SURE_LOAD = 4 };
 
 /* An option of a step that adds events or rows. Without it, each has 4 bytes. */
@@ -35,9 +35,8 @@ enum { LI_MODEL_SIZES = 1 };
  * succeed first. */
 enum { LI_MODEL_FAIL_WRITES = 512, LI_MODEL_FAIL_READS = 1024, LI_MODEL_LATER = 2048 };
 
-/* Each seed has one long sequence, and then short ones. A fixture of release 0.5 gets few of them, because its author
- * was not told to avoid a real disk. */
-enum { LI_MODEL_SHORT_SEQUENCES = 40, LI_MODEL_FEW_SHORT_SEQUENCES = 2 };
+/* Each seed has one long sequence, and then this many short ones. */
+enum { LI_MODEL_SHORT_SEQUENCES = 40 };
 
 /* The most opens that fail after one crash. */
 enum { LI_MODEL_FAILED_OPENS = 4 };
@@ -535,12 +534,11 @@ static inline int li_model_fails(li_contract *c, li_model_search *s, uint32_t n)
 
 static inline int li_model_seed_fails(li_contract *c, li_model_search *s, uint32_t seed)
 {
-    uint32_t n_short = c->fail_writes ? LI_MODEL_SHORT_SEQUENCES : LI_MODEL_FEW_SHORT_SEQUENCES;
     uint32_t i;
 
     if (li_model_fails(c, s, s->model->generate(seed, s->trial)))
         return 1;
-    for (i = 0; i < n_short && s->model->generate_short; i++)
+    for (i = 0; i < LI_MODEL_SHORT_SEQUENCES && s->model->generate_short; i++)
         if (li_model_fails(c, s, s->model->generate_short(((uint64_t)seed << 32) + i, s->trial)))
             return 1;
     return 0;
@@ -574,7 +572,7 @@ static inline void li_model_run(li_contract *c, const char *suite, const li_mode
         li_model_report(c, s, first + i);
     }
     free(s);
-    li_contract_end_quietly(c);
+    li_contract_end(c);
 }
 
 #ifdef __cplusplus

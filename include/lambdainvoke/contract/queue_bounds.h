@@ -104,7 +104,7 @@ static inline void li_cq_rule_over_limit(li_contract *c, const li_contract_queue
     if (li_cq_open(&t, c, env) && li_contract_needs(c, li_cq_can_crash(&t)))
         li_cq_open_over_limit(&t);
     li_cq_close(&t);
-    li_contract_end_quietly(c);
+    li_contract_end(c);
 }
 
 #ifdef __cplusplus

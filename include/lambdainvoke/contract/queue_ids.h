@@ -79,7 +79,7 @@ static inline void li_cq_rule_same_id(li_contract *c, const li_contract_queue_en
             c, "three events had the same ID, and ack removed one, but take or take_id did not return the "
                "other two. IDs can repeat, so store each event under a number of its own");
     li_cq_close(&t);
-    li_contract_end_quietly(c);
+    li_contract_end(c);
 }
 
 #ifdef __cplusplus

@@ -293,7 +293,7 @@ static inline void li_cq_rule_jobs(li_contract *c, const li_contract_queue_env *
             li_cqj_run(&j);
     }
     li_cq_close(&t);
-    li_contract_end_quietly(c);
+    li_contract_end(c);
 }
 
 #ifdef __cplusplus

@@ -300,14 +300,14 @@ static inline void li_cqm_reopen(li_cqm *m)
     } while (li_model_must_open_again(&m->outage, m->log, li_cqm_open(m), n_opens));
 }
 
-/* A fixture of release 0.5 may not expect a closed queue, so only those with outages get one. */
+/* Does what an engine does before its process exits, so that the crash follows an orderly end. */
 static inline void li_cqm_shut_down(li_cqm *m, const li_model_step *step)
 {
     if ((step->options & LI_CQM_INTERRUPT_FIRST) && m->ops.interrupt && m->outage.n_tolerated == 0)
         li_cqm_interrupt(m);
     li_cqm_flush(m);
     li_cqm_finish_calls(m);
-    if ((step->options & LI_CQM_CLOSE_FIRST) && m->outage.c)
+    if (step->options & LI_CQM_CLOSE_FIRST)
         li_cqm_close(m);
 }
 

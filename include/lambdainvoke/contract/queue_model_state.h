@@ -15,7 +15,7 @@ enum {
     LI_CQM_BATCH = 300, /* the most events of one put, take or ack */
     LI_CQM_LANES = 300,
     LI_CQM_NAMED_LANES = 13, /* the first lanes; the others are numbered */
-    LI_CQM_SURE_LANES = 3,   /* the rules of release 0.5 use this many lanes, */
+    LI_CQM_SURE_LANES = 3,   /* the other rules use this many lanes, */
     LI_CQM_SURE_NAME = 8,    /* and names of this many bytes */
     LI_CQM_LANE_NUMBERS = 1 << 24,
     LI_CQM_NAME = 200,

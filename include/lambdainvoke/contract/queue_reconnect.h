@@ -329,7 +329,7 @@ static inline void li_cq_rule_reconnect(li_contract *c, const li_contract_queue_
         li_cq_play_lost_replies(c, env, n);
     if (c->open_second_queue)
         li_cq_play_outages(c, env, li_cq_lose_lock);
-    li_contract_end_quietly(c);
+    li_contract_end(c);
 }
 
 #ifdef __cplusplus

@@ -174,7 +174,7 @@ static inline void li_cq_rule_replace(li_contract *c, const li_contract_queue_en
             li_cqr_own(&t);
     }
     li_cq_close(&t);
-    li_contract_end_quietly(c);
+    li_contract_end(c);
 }
 
 #ifdef __cplusplus

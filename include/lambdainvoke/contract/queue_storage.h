@@ -65,7 +65,7 @@ static inline void li_cq_rule_one_owner(li_contract *c, const li_contract_queue_
     if (li_cq_open(&t, c, env) && (t.queue.ops->caps & (LI_QUEUE_DURABLE | LI_QUEUE_SHARED)) == LI_QUEUE_DURABLE)
         li_cq_one_owner(&t);
     li_cq_close(&t);
-    li_contract_end_quietly(c);
+    li_contract_end(c);
 }
 
 #ifdef __cplusplus

@@ -417,7 +417,7 @@ static inline void li_cq_rule_unlocked(li_contract *c, const li_contract_queue_e
         li_cq_unlocked(&t, &probe, &view);
     li_contract_probe_disarm(&probe);
     li_cq_close(&t);
-    li_contract_end_quietly(c);
+    li_contract_end(c);
 }
 
 #ifdef __cplusplus

@@ -260,13 +260,10 @@ static inline uint64_t li_cq_put_unique(li_cq *t, uint32_t lane)
     return t->next_id;
 }
 
-/* A rule about unique keys gives no verdict for a queue without LI_QUEUE_UNIQUE_KEYS, so that the report of an older queue stays the same. */
+/* A rule about unique keys is not claimed by a queue without LI_QUEUE_UNIQUE_KEYS. */
 static inline int li_cq_lacks_unique_keys(li_cq *t)
 {
-    if (t->queue.ops->caps & LI_QUEUE_UNIQUE_KEYS)
-        return 0;
-    t->c->has_failed = 1;
-    return 1;
+    return !li_contract_needs(t->c, (t->queue.ops->caps & LI_QUEUE_UNIQUE_KEYS) != 0);
 }
 
 static inline size_t li_cq_take(li_cq *t, uint32_t lane, uint64_t until_ms, size_t max, li_lease *leases)

@@ -326,7 +326,7 @@ static inline void li_cs_rule_one_owner(li_contract *c, const li_contract_store_
         LI_CONTRACT_CHECK(c, strcmp(li_cs_rows(&t, "a"), "k=v;l=w;") == 0);
     }
     li_cs_close(&t);
-    li_contract_end_quietly(c);
+    li_contract_end(c);
 }
 
 #ifdef LAMBDAINVOKE_CONTRACT_PROBE_H
@@ -358,7 +358,7 @@ static inline void li_cs_rule_unlocked(li_contract *c, const li_contract_store_e
     if (li_contract_probe_was_blocked(&probe))
         li_contract_fail_with(c, "get calls value while it holds a lock that another get takes");
     li_cs_close(&t);
-    li_contract_end_quietly(c);
+    li_contract_end(c);
 }
 #endif
 
@@ -371,7 +371,7 @@ static inline void li_cs_rule_failed_index(li_contract *c, const li_contract_sto
     if (li_cs_open(&t, c, env))
         li_csf_check(c, &t.store);
     li_cs_close(&t);
-    li_contract_end_quietly(c);
+    li_contract_end(c);
 }
 
 /* Runs the rules, and reports the results to c. Afterwards, c->n_failed is the number of failures. */

@@ -387,7 +387,7 @@ START_TEST(test_rel_106_the_model_accepts_a_correct_queue)
 }
 END_TEST
 
-/* Release 0.5 allowed this, and its fixtures have no outages. */
+/* A reused token does harm only when a call is repeated after an error. */
 START_TEST(test_rel_106_a_queue_without_outages_may_reuse_a_token)
 {
     li_contract c = begin((planted_choice){ PLANTED_DEFERRED, "token-is-row" }, "model");
