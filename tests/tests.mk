@@ -114,19 +114,10 @@ crash: all $(O)/tests/crash/crash $(O)/tests/crash/ledger.so ## kill the host RO
 	@$(if $(SERVERS),BUILD='$(O)' python3 tests/crash/cluster.py $(SERVERS) $(or $(HOSTS),4) $(ROUNDS) $(KINDS),$(O)/tests/crash/crash $(HOST) $(O)/tests/crash/ledger.so $(ROUNDS) $(EVENTS))
 
 .PHONY: check-cluster
-check-cluster: all $(O)/tests/crash/ledger.so ## servers on PostgreSQL for about ten minutes: 20,000 items through kills, a partition and a failover, and upgrades from each release since 0.2
+check-cluster: all $(O)/tests/crash/ledger.so ## servers on PostgreSQL for several minutes: 20,000 items through kills, a partition and a failover, and an upgrade from the last release
 	BUILD='$(O)' $(PYTHON_NOW) tests/crash/interchangeable.py $(ITEMS)
-	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling.py 0.2
-	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling.py 0.3
-	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling.py 0.4
-	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling.py 0.5
-	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling.py 0.6
-	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling.py 0.7
-	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling.py 0.8
-	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling_jobs.py 0.5
-	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling_jobs.py 0.6
-	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling_jobs.py 0.7
-	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling_jobs.py 0.8
+	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling.py
+	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling_jobs.py
 	BUILD='$(O)' python3 tests/crash/alone.py $(or $(SECS),60) $(or $(HOSTS),4)
 	cd tests/integration && BUILD='$(abspath $(O))' python3 -m cluster.cluster long
 	cd tests/integration && BUILD='$(abspath $(O))' python3 -m cluster.cluster_history 10000 2

@@ -19,7 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # earlier releases are built from the history
+          fetch-depth: 0 # the last release is built from the history
       - uses: actions/setup-node@v4
         with:
           node-version: 20

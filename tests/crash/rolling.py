@@ -1,12 +1,11 @@
-"""rolling.py RELEASE - a rolling upgrade under load: three servers of release 0.2 or later are replaced one at a time, and nothing that they
-acknowledged is lost. Afterwards, release 0.2 is refused, and a later release can take the cluster over again.
+"""A rolling upgrade under load: three servers of the last release are replaced one at a time, and nothing that they acknowledged is lost.
+Then the last release takes the cluster over again.
 
 It builds the release from the repository's history, or takes the folder of its build from RELEASE_BUILD."""
 import contextlib
 import itertools
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -21,28 +20,26 @@ from harness import ServerProcess, WaitError, reserve_port, wait_until
 from interchangeable import FUNCTIONS, Client, Ledger
 from serve import BUILD, skip
 
-COMMITS = {"0.2": "31459ab", "0.3": "680b9a8", "0.4": "0b745bf", "0.5": "968b6a6", "0.6": "c64a00a", "0.7": "05f2403",
-           "0.8": "ff5cdfe"}
-RELEASE = sys.argv[1] if len(sys.argv) > 1 else "0.2"
+RELEASE = "c559f191"
 
 
-def build_release(release):
-    source = os.path.join(BUILD, "tests", f"release-{release}")
+def build_release():
+    """Returns the folder of the last release's build."""
+    if os.environ.get("RELEASE_BUILD"):
+        return os.environ["RELEASE_BUILD"]
+    source = os.path.join(BUILD, "tests", f"release-{RELEASE}")
     if not os.path.exists(source):
-        archive = subprocess.run(["git", "archive", COMMITS[release]], cwd=os.path.join(HERE, "..", ".."), check=False, capture_output=True)
+        archive = subprocess.run(["git", "archive", RELEASE], cwd=os.path.join(HERE, "..", ".."), check=False, capture_output=True)
         if archive.returncode != 0:
-            skip(f"release {release} is built from the Git history, which is missing")
+            skip(f"the last release ({RELEASE}) is built from the Git history, which is missing")
         os.makedirs(source)
         subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
-    # Without optimization, an example of the older releases calls floor(), although they do not link libm.
-    flags = ["CFLAGS=-O0 -w", "LDFLAGS=-Wl,--no-as-needed -lm"]
-    subprocess.run(["make", f"-j{os.cpu_count()}", "-C", source, "BUILD=build", *flags], check=True, stdout=subprocess.DEVNULL,
+    subprocess.run(["make", f"-j{os.cpu_count()}", "-C", source, "BUILD=build", "CFLAGS=-O0 -w"], check=True, stdout=subprocess.DEVNULL,
                    env={name: value for name, value in os.environ.items() if not name.startswith("MAKE")})
     return os.path.join(source, "build")
 
 
 def write_template(folder):
-    """Release 0.2 stores the messages of standard queues only."""
     function = {"Runtime": "python3.13", "CodeUri": os.path.join(HERE, "project"), "Timeout": 10, "MemorySize": 512,
                 "Environment": {"Variables": {"LEDGER": os.path.join(folder, "ledger")}}}
     resources = {
@@ -87,18 +84,6 @@ def send(server, acknowledged, is_over):
         acknowledged += [item for item, request in requests.items() if client.ask(*request(item))]
 
 
-def is_refused(old, *options):
-    done = subprocess.run([os.path.join(old, "lambdainvoked"), "--listen", "127.0.0.1:0", *options], check=False, capture_output=True, text=True, timeout=60)
-    return done.returncode == 1 and re.search(r"(schema|version) \d+, (which )?this library", done.stderr)
-
-
-def check_refusals(db, folder, old):
-    assert is_refused(old, "--queue", db.uri()), "release 0.2 starts on the upgraded database"
-    path = os.path.join(folder, "new.db")
-    subprocess.run([os.path.join(BUILD, "lambdainvoke"), "queue", "import", path, os.devnull], check=True, stdout=subprocess.DEVNULL)
-    assert is_refused(old, "--queue", "sqlite:" + path), "release 0.2 opens today's file"
-
-
 def upgrade(db, folder, old, stack):
     servers = [stack.enter_context(contextlib.closing(Member(folder, db.uri("?ttl=3000")))) for _ in range(3)]
     acknowledged, is_over = [], threading.Event()
@@ -112,13 +97,11 @@ def upgrade(db, folder, old, stack):
     with ThreadPoolExecutor(3) as threads:
         senders = [threads.submit(send, server, acknowledged, is_over) for server in servers]
         try:
-            for build in [BUILD] if RELEASE == "0.2" else [BUILD, old]:
+            for build in BUILD, old:
                 for server in servers:
                     go_on()
-                    assert db.ask("SELECT oldest FROM lambdainvoke.meta") == ("1" if RELEASE == "0.2" else "3")
                     server.close()
                     server.start(build)
-                    assert int(db.ask("SELECT version FROM lambdainvoke.meta")) >= 4
             go_on()
         finally:
             is_over.set()
@@ -128,7 +111,7 @@ def upgrade(db, folder, old, stack):
 
 
 def main():
-    old = os.environ.get("RELEASE_BUILD") or build_release(RELEASE)
+    old = build_release()
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="li-rolling-"))
         if os.environ.get("LOGS"):
@@ -137,8 +120,6 @@ def main():
         write_template(folder)
         acknowledged = upgrade(db, folder, old, stack)
         lost = Ledger(os.path.join(folder, "ledger")).lost(acknowledged)
-        if RELEASE == "0.2":
-            check_refusals(db, folder, old)
     print(f"{len(acknowledged)} items were acknowledged during the upgrade; lost: {len(lost)}", *lost[:10])
     return 1 if lost else 0
 

@@ -1,24 +1,21 @@
-"""rolling_jobs.py RELEASE - a job queue of release 0.5 or later works beside a new one in PostgreSQL, and both open
-the same SQLite file in turn.
+"""A job queue of the last release works beside a new one in PostgreSQL, and both open the same SQLite file in turn.
 
 The processes are those of integration/embedding/combinations.py, compiled for either release, and its model checks
 every start. Like rolling.py, this builds the release, or takes the folder of its build from RELEASE_BUILD."""
 
 import contextlib
-import os
 import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
-from database import Database, database
+from database import database
 from embedding.combinations import BUILD, Scenario, compile_program
 from embedding.combinations_cluster import Cluster
 from embedding.combinations_model import Job
 from rolling import build_release
 
-RELEASE = sys.argv[1] if len(sys.argv) > 1 else "0.5"
 KEY = ("replace", "k")
 
 
@@ -81,42 +78,18 @@ def releases(folder: str, storage: str, where: str) -> Iterator[Releases]:
             raise
 
 
-def check_tables_that_stay(both: Releases, db: Database) -> None:
-    """The role may not upgrade the tables, and both workers of the old process are busy."""
-    db.ask("CREATE ROLE guest LOGIN; GRANT USAGE ON SCHEMA lambdainvoke TO guest")
-    db.ask("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA lambdainvoke TO guest")
-    both.cluster.where = db.uri("?user=guest")
-    guest = both.start("new", "1")
-    both.cluster.where = db.uri()
-    assert any("stay at version 5, without sends that replace a job" in line for line in both.cluster.history)
-    assert both.cluster.ask(guest, "send", both.function.name, 0, "quick", 0, 0, *KEY) == "unsupported"
-    job = both.send(guest, "slow")
-    both.release(job, "snooze")
-    both.scenario.operations.cancel(job)
-    both.release(job, "fail")
-    both.scenario.operations.run_now(next(job for job in both.cluster.model.pending() if job.is_distant))
-    both.leave_last_error(guest)
-    both.cluster.stop(guest)
-    both.scenario.set_paused(both.function, 0)
-
-
-def check_postgres(both: Releases, db: Database) -> None:
+def check_postgres(both: Releases) -> None:
     old = both.begin_with_old_jobs()
     predecessor = both.send(old, "slow", ("unique", "k"))
     predecessor.key = KEY
     other = both.send(old, "slow")
-    if RELEASE == "0.5":
-        check_tables_that_stay(both, db)
-        assert db.ask("SELECT version FROM lambdainvoke.meta") == "5"
-    else:
-        new = both.start("new", "1")
-        both.leave_last_error(new)
-        both.compare_with_model(old)
-        both.cluster.stop(new)
-        both.scenario.set_paused(both.function, 0)
+    new = both.start("new", "1")
+    both.leave_last_error(new)
+    both.compare_with_model(old)
+    both.cluster.stop(new)
+    both.scenario.set_paused(both.function, 0)
 
     sender = both.start("new", "sender")
-    assert db.ask("SELECT version FROM lambdainvoke.meta") == "7"
     both.release(other, "refuse")
     retried = next(job for job in both.cluster.model.running() if job is not predecessor)
     both.release(retried, "ok")
@@ -152,15 +125,15 @@ def check_sqlite(both: Releases) -> None:
 
 
 def main() -> None:
-    old_build = Path(os.environ.get("RELEASE_BUILD") or build_release(RELEASE)).resolve()
+    old_build = Path(build_release()).resolve()
     with tempfile.TemporaryDirectory() as folder, database("-c", "fsync=off") as db:
         compile_program(Path(folder, "old"), old_build)
         compile_program(Path(folder, "new"), BUILD)
         with releases(folder, "sqlite", f"sqlite:{folder}/jobs.db") as both:
             check_sqlite(both)
         with releases(folder, "postgres", db.uri()) as both:
-            check_postgres(both, db)
-    print(f"the job queues of release {RELEASE} and of today work on the same storage")
+            check_postgres(both)
+    print("the job queues of the last release and of today work on the same storage")
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 /* combinations.c - one process of a job queue, which combinations.py controls. It uses only the public API.
  *
- *     worker NAME jobs|released WHERE [poll-]WORKERS|loop|sender CLOCK_OFFSET_MS RECORDS_FILE
+ *     worker NAME jobs|engine WHERE [poll-]WORKERS|loop|sender CLOCK_OFFSET_MS RECORDS_FILE
  *
  * With "poll-", the handlers run in poll mode, on that many threads of this program or in its event loop.
  *
@@ -115,7 +115,7 @@ static li_status send_job(char **words)
     options.delay_ms = (uint64_t)number(words[3]);
     options.not_before_ms = (uint64_t)number(words[4]);
     if (strcmp(words[5], "replace") == 0)
-        options.flags = REPLACE_FLAG;
+        options.flags = LI_INVOKE_REPLACE;
     if (strcmp(words[5], "unique") == 0 || options.flags != 0)
         options.unique_key = li_z(words[6]);
     if (strcmp(words[5], "idempotency") == 0)
@@ -203,7 +203,7 @@ static li_status count_throttles(char **words)
 
 static li_status check_health(char **words)
 {
-    int is_healthy = li_engine_check(engine, NULL) == LI_OK && check_backends() == LI_OK;
+    int is_healthy = li_engine_check(engine, NULL) == LI_OK && li_engine_check_backends(engine, NULL) == LI_OK;
 
     (void)words;
     snprintf(response, sizeof response, "%s", is_healthy ? "healthy" : "failing");
@@ -386,7 +386,7 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
         raise(SIGKILL);
     say("end %ld %s %f", job, result_names[result], monotonic_s());
     if (result == SNOOZE)
-        must(snooze(invocation));
+        must(li_invocation_snooze(invocation, SNOOZE_MS));
     if (result == OK || result == SNOOZE)
         return LI_DONE;
     if (result == REFUSE)
@@ -464,7 +464,7 @@ static void open_storage(const li_part *part, const char *where, li_engine_optio
 #endif
 
 /* This is what the constructor of the C++ job queue does. */
-static void open_as_released(const li_part *part, const char *where)
+static void open_as_engine(const li_part *part, const char *where)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
 
@@ -473,12 +473,10 @@ static void open_as_released(const li_part *part, const char *where)
     wrap_backends(&options);
     must(li_engine_new(&engine, &options, &err));
     must(li_config_set(engine, "failed.events", 10000, &err));
-    li_config_set(engine, "async.throttle_wake", 2, NULL); /* release 0.4 refuses this value */
-    li_config_set(engine, "delivery.queued", 1, NULL);     /* as in a job queue: no failure record is dropped */
+    must(li_config_set(engine, "async.throttle_wake", 2, &err));
+    li_config_set(engine, "delivery.queued", 1, NULL); /* as in a job queue: no failure record is dropped */
 }
 
-/* The condition lets this file compile with release 0.4, whose faults the test must find. */
-#ifdef LAMBDAINVOKE_JOBS_H
 /* Only a job queue keeps a destination's records through an I/O error, so only this way has a destination. */
 static void add_destination(void)
 {
@@ -501,7 +499,6 @@ static void open_as_jobs(const li_part *part, const char *where)
     must(li_jobs_open(&engine, NULL, NULL, &logger, &options, &err));
     add_destination();
 }
-#endif
 
 static void open_engine(const char *way, const char *where)
 {
@@ -511,12 +508,10 @@ static void open_engine(const char *way, const char *where)
         part = li_part_sqlite();
     if (strncmp(where, "postgresql:", 11) == 0)
         part = li_part_postgres();
-    if (strcmp(way, "released") == 0)
-        open_as_released(part, where);
-#ifdef LAMBDAINVOKE_JOBS_H
+    if (strcmp(way, "engine") == 0)
+        open_as_engine(part, where);
     else
         open_as_jobs(part, where);
-#endif
     must(li_config_set(engine, "limits.queued_events", MAX_QUEUED, &err));
     must(li_config_set(engine, "delivery.wait_ms", BACKOFF_MS, &err));
 }

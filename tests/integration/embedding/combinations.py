@@ -9,7 +9,7 @@ the functions of wiring.h. combinations_operations.py has more kinds of step.
     SEEDS=1..100       the seeds to run
     STORAGE=lmdb       runs all seeds on the backends of examples/lmdb, as combinations_lmdb.sh does
     WITHOUT=clock,kill leaves out these kinds of step; "feed" leaves out the mappings, and "route" the consumers and
-                       short calls, which need release 0.8
+                       short calls
     FAULTS=10          the weight of the steps in which backends fail (default: 1)
     PATIENCE=10        the seconds after which a stall is reported
     BUILD=DIRECTORY    the library to test; the headers are in DIRECTORY/../include if that exists
@@ -40,10 +40,6 @@ def headers_of(build: Path) -> Path:
     return beside if beside.exists() else Path(__file__).resolve().parents[3] / "include"
 
 
-def has_operations(build: Path) -> bool:
-    return "li_invocation_snooze" in (headers_of(build) / "lambdainvoke/invocation.h").read_text()
-
-
 HERE = Path(__file__).resolve().parent
 BUILD = Path(os.environ["BUILD"]).resolve()
 WITHOUT = os.environ.get("WITHOUT", "").split(",")
@@ -53,8 +49,7 @@ IS_LMDB = os.environ.get("STORAGE") == "lmdb"
 STORAGES = ["lmdb"] if IS_LMDB else ["memory", "sqlite", "postgres", "sqlite", "postgres"]
 MODES = ["1", "2", "4", "4", "loop", "loop", "sender"]
 POLL_MODES = ["poll-1", "poll-2", "poll-4", "poll-loop", "poll-sender"]
-WAYS = ["released", "jobs" if (headers_of(BUILD) / "lambdainvoke/jobs.h").exists() else "released"]
-HAS_OPERATIONS = has_operations(BUILD)
+WAYS = ["engine", "jobs"]
 # The methods of combinations_faults.h. Those that end a lease come up more often.
 QUEUE_METHODS = ["lane", "put", "take", "take_id", "extend", "ack", "ack", "ack", "delay", "delay", "resolve"]
 QUEUE_METHODS += ["replace"]
@@ -111,7 +106,7 @@ class Scenario:
         self.drain()
         self.feeder.end()
         self.check_results()
-        if HAS_OPERATIONS and "inspect" not in WITHOUT:
+        if "inspect" not in WITHOUT:
             self.operations.step_inspect()
         self.finish_items()
         for name in list(self.cluster.processes):
@@ -124,8 +119,7 @@ class Scenario:
             del weights["clock"]
         if self.may_restart:
             weights |= {"restart": 2, "kill": 1, "crash": 1, "downtime": 1}
-        if HAS_OPERATIONS:
-            weights |= WEIGHTS
+        weights |= WEIGHTS
         weights = {kind: weight for kind, weight in weights.items() if self.random.random() < 0.7}
         weights |= {"send": 6, "release": 6}
         steps = self.random.choices(list(weights), list(weights.values()), k=N_STEPS)
@@ -221,7 +215,7 @@ class Scenario:
         """A job has no ID if the response to its send was lost. Only a queue that lists its jobs can then show it."""
         if job.id:
             require(self.cluster.ask(name, "find", job.id) == "queued", f"{job} is lost")
-        elif HAS_OPERATIONS and self.operations.has_new_methods:
+        elif self.operations.has_new_methods:
             require(self.operations.is_scheduled(name, job), f"{job}, which has no ID, is lost")
 
     def check_results(self) -> None:
@@ -341,7 +335,7 @@ class Scenario:
         """The next calls of one of the queue's methods fail, in whichever steps they come."""
         self.set_faults(QUEUE_METHODS)
         self.step_send()
-        if HAS_OPERATIONS and self.random.random() < 0.5:
+        if self.random.random() < 0.5:
             self.operations.any_step(WITHOUT)
 
     def step_outage(self) -> None:
@@ -383,7 +377,7 @@ class Scenario:
 
     def step_release(self) -> None:
         slow = [job for job in self.model.running() if job.kind == "slow"]
-        results = ["ok", "ok", "fail", "refuse"] * 2 + (["snooze"] if HAS_OPERATIONS else [])
+        results = ["ok", "ok", "fail", "refuse"] * 2 + ["snooze"]
         for job in self.random.sample(slow, min(len(slow), self.random.randint(1, 3))):
             self.release(job, self.random.choice(results))
 
@@ -422,7 +416,7 @@ class Scenario:
             self.send(self.model.add(self.any_function(), kind))
 
     def step_clock(self) -> None:
-        """Set the clock by more than the maximum age of a job, which is six hours in the released way."""
+        """Set the clock by more than the maximum age of a job, which is six hours without the defaults of a job queue."""
         self.settle()
         if any(job.is_dated and not job.results for job in self.model.pending()):
             return
@@ -477,8 +471,6 @@ def run_seed(seed: int, program: Path, postgres: Database | None) -> str:
 def compile_program(program: Path, build: Path) -> None:
     flags = ["-D_GNU_SOURCE", "-pthread", "-rdynamic", "-Wall", "-Wextra", "-Werror", f"-I{headers_of(build)}"]
     libraries = ["-llambdainvoke-sqlite", "-llambdainvoke-postgres", "-llambdainvoke"]
-    if has_operations(build):
-        flags.append("-DWITH_OPERATIONS")
     if IS_LMDB:
         flags += ["-DWITH_LMDB", *(build / f"obj/examples/lmdb/{name}.o" for name in ("db", "queue", "store"))]
         libraries.append("-llmdb")

@@ -279,9 +279,8 @@ static const li_destination_ops faulty_destination = {
     sizeof faulty_destination, 1, 0, "faulty", faulty_deliver, NULL
 };
 
-/* ---- the methods that came with release 0.6 */
+/* ---- the optional methods for the operations on jobs */
 
-#ifdef WITH_OPERATIONS
 /* A failure is returned and reported through done in turn. queue.h asks it to leave the lease. */
 static li_status faulty_replace(void *self, uint64_t token, const li_queue_event *event, li_queue_done done, void *user,
                                 li_error *err)
@@ -343,11 +342,6 @@ static void wrap_operations(void)
         faulty_store.list_failed = faulty_list_failed;
     }
 }
-#else
-static void wrap_operations(void)
-{
-}
-#endif
 
 /* The options must have a queue and a store. */
 static void wrap_backends(li_engine_options *options)

@@ -1,5 +1,5 @@
-/* combinations_operations.h - the commands of combinations.c for the operations that came with release 0.6.
- * combinations_operations.py controls them. Without WITH_OPERATIONS, this compiles with earlier releases. */
+/* combinations_operations.h - the commands of combinations.c for the operations on jobs.
+ * combinations_operations.py controls them. */
 #ifndef COMBINATIONS_OPERATIONS_H
 #define COMBINATIONS_OPERATIONS_H
 
@@ -19,20 +19,6 @@ static li_invocation *_Atomic held[MAX_JOBS]; /* of the handlers that wait, by t
 static long long number(const char *text)
 {
     return strtoll(text, NULL, 10);
-}
-
-#ifdef WITH_OPERATIONS
-
-enum { REPLACE_FLAG = LI_INVOKE_REPLACE };
-
-static li_status check_backends(void)
-{
-    return li_engine_check_backends(engine, NULL);
-}
-
-static li_status snooze(li_invocation *invocation)
-{
-    return li_invocation_snooze(invocation, SNOOZE_MS);
 }
 
 static li_id id_of(const char *text)
@@ -154,22 +140,4 @@ static const command operation_commands[] = {
     { NULL, NULL },
 };
 
-#else
-
-enum { REPLACE_FLAG = 0 };
-
-static li_status check_backends(void)
-{
-    return LI_OK;
-}
-
-static li_status snooze(li_invocation *invocation)
-{
-    (void)invocation;
-    return LI_E_NOTSUP;
-}
-
-static const command operation_commands[] = { { NULL, NULL } };
-
-#endif
 #endif

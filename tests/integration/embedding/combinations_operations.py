@@ -1,4 +1,4 @@
-"""The steps of combinations.py for the operations and the pacing of jobs, which came with release 0.6."""
+"""The steps of combinations.py for the operations and the pacing of jobs."""
 
 import time
 from typing import TYPE_CHECKING

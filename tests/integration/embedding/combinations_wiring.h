@@ -8,8 +8,6 @@
 
 #include "combinations_operations.h"
 
-#if LI_VERSION_NUMBER >= 800
-
 enum { ITEM_TIMEOUT_MS = 300, ITEM_VISIBILITY_MS = 1000, ITEM_ATTEMPTS = 100, ITEM_BACKOFF_MS = 100, LOOK_US = 10000 };
 
 #define FIFO_QUEUE "consumer.fifo"
@@ -308,13 +306,4 @@ static li_status count_messages(char **words)
 
 static const command wiring_commands[] = { { "item", send_item }, { "messages", count_messages }, { NULL, NULL } };
 
-#else /* tests/crash/rolling_jobs.py compiles this file with earlier releases, and uses no routes */
-
-#define take_item_invocation(invocation) 0
-#define add_routes(is_polled) ((void)0)
-#define end_routes() ((void)0)
-
-static const command wiring_commands[] = { { NULL, NULL } };
-
-#endif
 #endif
