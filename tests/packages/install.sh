@@ -83,7 +83,7 @@ if command -v cmake >/dev/null && command -v "$cxx" >/dev/null; then
 cmake_minimum_required(VERSION 3.16)
 project(app C CXX)
 set(CMAKE_CXX_STANDARD 17)
-find_package(lambdainvoke 0.1 CONFIG REQUIRED COMPONENTS ${part})
+find_package(lambdainvoke 0.9 CONFIG REQUIRED COMPONENTS ${part})
 add_executable(app app.c)
 target_link_libraries(app lambdainvoke::${part})
 add_executable(plus plus.cc)

@@ -200,7 +200,7 @@ def test_only_signed_requests_are_forwarded_with_auth(emulator):
 
 
 def test_a_bucket_with_a_very_short_id_is_created(emulator):
-    """Tests for release 0.4 send their events to the short name."""
+    """Events that a test sends to the short name also arrive."""
     template = """Transform: AWS::Serverless-2016-10-31
 Resources:
   S3: {Type: AWS::S3::Bucket}

@@ -309,7 +309,6 @@ def template(db, folder):
     with contextlib.ExitStack() as stack:
         one, two = start_together(stack, [member(db, "project", "--template", path) for path in paths[:2]])
         assert last_change() == before, "a restart has changed the configuration"
-        assert db.ask("SELECT changed FROM project.meta") == "0", "a start would make servers of release 0.2 replace their engines"
 
         write(f"{folder}/0/src/app.py", APP.replace("CODE", "second"))
         wait_until("the reload", lambda: versions(two) == ["$LATEST", "1", "2"])

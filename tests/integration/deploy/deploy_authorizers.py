@@ -1,13 +1,8 @@
-"""--no-authorizers opens the template's routes only in the process that has it, and is never stored.
-
-LAMBDAINVOKED_03 names the server of release 0.3, which then joins the cluster as well."""
-import os
-
+"""--no-authorizers opens the template's routes only in the process that has it, and is never stored."""
 from database import database
 from deploy.deploy_site import TRIGGERS, Site, arn, event, function, resource, template, temporary_folder
 from harness import wait_until
 
-RELEASE_03 = os.environ.get("LAMBDAINVOKED_03")
 HANDSHAKE = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "dGhlIHNhbXBsZSBub25jZQ=="}
 API = "/_aws/execute-api"
 # The status of a request without credentials.
@@ -88,9 +83,6 @@ def check_cluster(folder, db):
             for other in first, follower:
                 wait_for_edit(other, 3)
                 expect_protected(other)
-            if RELEASE_03:
-                with site.run(None, program=RELEASE_03) as old:
-                    expect_protected(old)
             site.reload(first, make_template(4))
             wait_for_edit(server, 4)
             expect_open(server)
@@ -102,7 +94,6 @@ def main():
         check_restart(folder)
         with database("-c", "fsync=off") as db:
             check_cluster(folder, db)
-    print("with" if RELEASE_03 else "without", "a server of release 0.3")
 
 
 if __name__ == "__main__":

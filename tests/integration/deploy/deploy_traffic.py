@@ -1,11 +1,9 @@
 """Requests and events flow while the template and the code are edited, on one server without storage and in a cluster.
 
-Each acknowledged event that both versions match arrives exactly once, no request passes without its authorizer, and no request fails.
-LAMBDAINVOKED names another server program, to show that the test finds the faults of release 0.3."""
+Each acknowledged event that both versions match arrives exactly once, no request passes without its authorizer, and no request fails."""
 import collections
 import itertools
 import json
-import os
 import re
 import threading
 import time
@@ -13,10 +11,9 @@ from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlsplit
 
 from database import database
-from deploy.deploy_site import ARN, SERVER, Server, Site, arn, event, function, resource, template, temporary_folder
+from deploy.deploy_site import ARN, Server, Site, arn, event, function, resource, template, temporary_folder
 from harness import wait_until
 
-PROGRAM = os.environ.get("LAMBDAINVOKED", SERVER)
 N_EDITS = 6
 N_FILLERS = 60  # rules that change with each edit, so that a deployment in several steps would have a long gap
 PAUSE_S = 0.004  # between a client's requests, to limit the processor time
@@ -163,10 +160,10 @@ def check_storage(storage):
         site = Site(folder, storage, {"src/app.py": CODE % 0}, ["--allow-code"])
         ledger = site.folder / "ledger"
         ledger.touch()
-        with site.run(make_template(0, str(ledger)), program=PROGRAM) as server:
+        with site.run(make_template(0, str(ledger))) as server:
             if not storage:
                 return check_edits(site, ledger, server, [])
-            with site.run(None, program=PROGRAM) as follower:
+            with site.run(None) as follower:
                 return check_edits(site, ledger, server, [follower])
 
 

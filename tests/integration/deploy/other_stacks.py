@@ -134,7 +134,7 @@ def check_mapping_before_its_function():
 
 
 def check_refused_mapping():
-    """Release 0.4 skipped the mapping and started. The queue's visibility timeout is shorter than the function's timeout."""
+    """The server leaves the mapping out, and starts. The queue's visibility timeout is shorter than the function's timeout."""
     api = invokers(IMPORTED)
     api["Resources"]["Jobs"] = resource("SQS::Queue", VisibilityTimeout=5)
     with open_stacks(api, FUNCTIONS) as p:

@@ -55,7 +55,7 @@ def check_refusal():
         start, dry = run(p), run(p, "--dry-run")
         strict = run(p, "--dry-run", "--strict")
         assert start.returncode == strict.returncode == 1 and start.stderr.partition(". Build")[0] in strict.stderr, (start, strict)
-        assert dry.returncode == 0 and "a start would fail" in dry.stderr.splitlines()[-1], dry  # 0.5 exits with 0 too
+        assert dry.returncode == 0 and "a start would fail" in dry.stderr.splitlines()[-1], dry
         assert "a start would fail" not in run(p, "--dry-run", "--keep-going").stderr
         assert all(option in dry.stderr for option in ("--build", "--code", "--keep-going")) and '"Problem"' not in dry.stdout, dry
         assert run(p, "--dry-run", "--build", "make").returncode == run(p, "--dry-run", "--keep-going").returncode == 0

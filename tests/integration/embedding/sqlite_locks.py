@@ -1,6 +1,6 @@
 """Drives the application of sqlite_locks.c one step at a time, because a test under load passes even with unsound locks.
 
-This process is the outside program. It takes plain POSIX locks through SQLite's own VFS, as release 0.5 does.
+This process is the outside program. It takes plain POSIX locks through SQLite's own VFS.
 """
 
 import contextlib
