@@ -6,25 +6,21 @@
  * Invocations and messages do not ask the database for settings, unless their target is unknown here: another server
  * may have just created it. */
 #include "api/request.h"
-
-static int has_prefix(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
+#include "base/slice.h"
 
 static int use_of(const lii_route *route)
 {
     static const char admin_settings[] = "triggers notification limits queues functions pause resume destinations";
     int is_settings;
 
-    if (has_prefix(route->path, "/_"))
+    if (lii_starts_with(li_z(route->path), LII_S("/_")))
         is_settings = lii_word_place(admin_settings, ' ', lii_slice(route->operation, LI_Z)) >= 0;
     else
-        is_settings = has_prefix(route->path, "/20") && !has_prefix(route->operation, "Invoke") &&
+        is_settings = lii_starts_with(li_z(route->path), LII_S("/20")) && !lii_starts_with(li_z(route->operation), LII_S("Invoke")) &&
                       !strstr(route->operation, "Durable");
     if (!is_settings)
         return strstr(route->path, "/functions/{}") ? LII_USES_FUNCTION : LII_USES_NOTHING;
-    if (strcmp(route->method, "GET") == 0 && has_prefix(route->path, "/_"))
+    if (strcmp(route->method, "GET") == 0 && lii_starts_with(li_z(route->path), LII_S("/_")))
         return LII_READS_SETTINGS;
     return LII_LOCKS_SETTINGS;
 }

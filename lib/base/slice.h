@@ -48,6 +48,25 @@ static inline int lii_slice_equal(li_slice a, li_slice b)
     return a.len == b.len && (a.len == 0 || memcmp(a.ptr, b.ptr, a.len) == 0);
 }
 
+/* In these two, either slice may have the length LI_Z, as li_z() gives it. */
+static inline int lii_starts_with(li_slice text, li_slice prefix)
+{
+    text = lii_measured(text);
+    prefix = lii_measured(prefix);
+    if (prefix.len == 0)
+        return 1;
+    return text.len >= prefix.len && memcmp(text.ptr, prefix.ptr, prefix.len) == 0;
+}
+
+static inline int lii_ends_with(li_slice text, li_slice suffix)
+{
+    text = lii_measured(text);
+    suffix = lii_measured(suffix);
+    if (suffix.len == 0)
+        return 1;
+    return text.len >= suffix.len && memcmp(text.ptr + text.len - suffix.len, suffix.ptr, suffix.len) == 0;
+}
+
 int lii_is_plain(li_slice text, size_t most);    /* 1 to so many of a-z, A-Z, 0-9, - and _, as most names are */
 
 /* A slice of a literal. */

@@ -1,6 +1,7 @@
 /* validate.c - checks the settings of a new mapping, first by themselves and then against its source (ESM-1..11, 30,
  * 33, 170, 200). create.c calls it. Messages that copy AWS keep AWS's wording. */
 #include "base/options.h"
+#include "base/slice.h"
 #include "mapping/mapping.h"
 #include "mapping/plan/plan.h"
 
@@ -40,11 +41,6 @@ lii_json_value lii_mapping_property(const li_mapping *m, const char *name)
 
 /* ---- rules for all sources */
 
-static int begins_with(li_slice text, const char *start)
-{
-    return text.len >= strlen(start) && memcmp(text.ptr, start, strlen(start)) == 0;
-}
-
 /* Functions, event buses and FIFO queues do not take the failure records of batches (ESM-200). */
 static int is_destination(li_slice target)
 {
@@ -52,7 +48,7 @@ static int is_destination(li_slice target)
 
     if (target.len > LII_ON_FAILURE_MOST || memchr(target.ptr, '\0', target.len))
         return 0;
-    return !is_fifo && !begins_with(target, "arn:aws:lambda:") && !begins_with(target, "arn:aws:events:");
+    return !is_fifo && !lii_starts_with(target, LII_S("arn:aws:lambda:")) && !lii_starts_with(target, LII_S("arn:aws:events:"));
 }
 
 li_status lii_mapping_check_spec(li_engine *engine, const li_mapping_spec *s, li_error *err)

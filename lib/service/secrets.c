@@ -1,6 +1,7 @@
 /* secrets.c - rotation: four calls in order with one token, at once and then by the clock; an error in one ends it (TRG-129, 130). */
 #include "service/secrets.h"
 
+#include "base/slice.h"
 #include "trigger/firing.h"
 
 enum { TOKEN_MIN = 32, TOKEN_MAX = 64, HOURS_MIN = 4 };
@@ -121,24 +122,19 @@ static li_slice next_word(li_slice *rest)
     return word;
 }
 
-static int begins_with(li_slice text, const char *with)
-{
-    return text.len >= strlen(with) && memcmp(text.ptr, with, strlen(with)) == 0;
-}
-
 li_status lii_rotation_check(li_slice expression, li_error *err)
 {
     li_slice rest = lii_slice(expression.ptr, expression.len), count, unit, word;
     int i;
 
-    if (!begins_with(rest, "rate(") && !begins_with(rest, "cron("))
+    if (!lii_starts_with(rest, LII_S("rate(")) && !lii_starts_with(rest, LII_S("cron(")))
         return LI_OK;            /* the grammar says so better */
     rest.ptr += 5;
     rest.len -= 5;
     word = count = next_word(&rest);
     if (expression.ptr[0] == 'r') {
         unit = next_word(&rest);
-        if (begins_with(unit, "minute") || (begins_with(unit, "hour") && count.len == 1 && count.ptr[0] < '0' + HOURS_MIN))
+        if (lii_starts_with(unit, LII_S("minute")) || (lii_starts_with(unit, LII_S("hour")) && count.len == 1 && count.ptr[0] < '0' + HOURS_MIN))
             return lii_option_wrong("schedule", err, "rotations must be at least %d hours apart, as in rate(4 hours) or rate(10 days)",
                                     (int)HOURS_MIN);
         return LI_OK;

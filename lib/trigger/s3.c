@@ -45,22 +45,12 @@ static const struct extra {
 
 /* ---- filters */
 
-static int starts_with(li_slice text, li_slice part)
-{
-    return part.len <= text.len && (part.len == 0 || memcmp(text.ptr, part.ptr, part.len) == 0);
-}
-
-static int ends_with(li_slice text, li_slice part)
-{
-    return part.len <= text.len && (part.len == 0 || memcmp(text.ptr + text.len - part.len, part.ptr, part.len) == 0);
-}
-
 static int overlap(const s3_options *a, const s3_options *b)
 {
     if (!lii_slice_equal(a->bucket, b->bucket) || (a->events & b->events) == 0)
         return 0;
-    return (starts_with(a->prefix, b->prefix) || starts_with(b->prefix, a->prefix)) &&
-           (ends_with(a->suffix, b->suffix) || ends_with(b->suffix, a->suffix));
+    return (lii_starts_with(a->prefix, b->prefix) || lii_starts_with(b->prefix, a->prefix)) &&
+           (lii_ends_with(a->suffix, b->suffix) || lii_ends_with(b->suffix, a->suffix));
 }
 
 static li_status check_other(const li_trigger *mine, const li_trigger *other, li_error *err)
@@ -121,7 +111,7 @@ static li_status check_target(const li_trigger *t, li_error *err)
 
     if (lii_is_fifo_arn(arn))
         return lii_option_wrong("targetArn", err, "a bucket cannot notify a FIFO queue or topic");
-    if (lii_target_is_of(t, "events") && !ends_with(arn, LII_S(":event-bus/default")))
+    if (lii_target_is_of(t, "events") && !lii_ends_with(arn, LII_S(":event-bus/default")))
         return lii_option_wrong("targetArn", err, "a bucket can only send events to the default event bus");
     return lii_target_check(t, "sqs sns events", err);
 }
@@ -242,7 +232,7 @@ static void forget(lii_occurrence *o)
 
 static int is_of_family(const lii_occurrence *o, const struct extra *extra)
 {
-    return starts_with(((const s3_object *)o->state)->is.event_name, lii_slice(extra->family, LI_Z));
+    return lii_starts_with(((const s3_object *)o->state)->is.event_name, lii_slice(extra->family, LI_Z));
 }
 
 static li_status check_extras(const lii_occurrence *o, li_error *err)
@@ -410,7 +400,7 @@ static int is_same_bucket(li_slice own, li_slice sent)
     const li_slice suffix = LII_S("-bucket");
 
     if (sent.len < BUCKET_MIN && own.len == sent.len + suffix.len)
-        return starts_with(own, sent) && ends_with(own, suffix);
+        return lii_starts_with(own, sent) && lii_ends_with(own, suffix);
     return lii_slice_equal(own, sent);
 }
 
@@ -420,7 +410,7 @@ static int matches(const li_trigger *t, const lii_occurrence *o)
     const s3_object *object = o->state;
 
     return (s3->events & object->mask) != 0 && is_same_bucket(s3->bucket, object->is.bucket) &&
-           starts_with(object->is.key, s3->prefix) && ends_with(object->is.key, s3->suffix);
+           lii_starts_with(object->is.key, s3->prefix) && lii_ends_with(object->is.key, s3->suffix);
 }
 
 /* ---- the event */

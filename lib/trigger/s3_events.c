@@ -30,11 +30,6 @@ static const struct family {
     { "", 0 },
 };
 
-static int starts(li_slice text, const char *prefix, size_t n)
-{
-    return text.len >= n && memcmp(text.ptr, prefix, n) == 0;
-}
-
 /* The next type of the list, whose place is its bit; len 0 at the end. */
 static li_slice next_type(const char **p)
 {
@@ -60,7 +55,7 @@ int lii_s3_event_find(li_slice name, uint64_t *mask)
     for (; (type = next_type(&p)).len > 0; bit <<= 1) {
         if (lii_slice_equal(name, type))
             found = 1;
-        else if (name.len == 0 || !is_wildcard(name) || !starts(type, name.ptr, name.len - 1))
+        else if (name.len == 0 || !is_wildcard(name) || !lii_starts_with(type, lii_piece(name.ptr, name.len - 1)))
             continue;
         *mask |= bit;
     }
@@ -81,7 +76,7 @@ int lii_s3_event_named(li_slice name, uint64_t *mask)
             *mask = bit;
             return 0;
         }
-        if (is_wildcard(type) && name.len >= type.len && starts(name, type.ptr, type.len - 1))
+        if (is_wildcard(type) && name.len >= type.len && lii_starts_with(name, lii_piece(type.ptr, type.len - 1)))
             family_bit = bit;
     }
     *mask = family_bit;
@@ -92,7 +87,7 @@ uint32_t lii_s3_event_parts(li_slice name)
 {
     const struct family *f = families;
 
-    while (!starts(name, f->prefix, strlen(f->prefix)))
+    while (!lii_starts_with(name, li_z(f->prefix)))
         f++;
     return f->parts;
 }

@@ -2,6 +2,7 @@
  * names are among those that there are. Beyond that nothing is looked at: numbers, and what belongs to which source,
  * are read where they are used. */
 #include "api/lambda/mapping.h"
+#include "base/slice.h"
 
 #include <cjson/cJSON.h>
 #include <stdio.h>
@@ -111,11 +112,6 @@ static int check(lii_request *request, const cJSON *body, const struct form *f)
     return lii_reply_invalid(request, text);
 }
 
-static int begins_with(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
 /* An empty text takes away what the mapping had (ESM-34). */
 static int check_arns(lii_request *request, const cJSON *body)
 {
@@ -124,11 +120,11 @@ static int check_arns(lii_request *request, const cJSON *body)
     const char *target = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(on_failure, "Destination"));
     const char *key = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(body, "KMSKeyArn"));
 
-    if (target && target[0] && !begins_with(target, "arn:") && !begins_with(target, "kafka://"))
+    if (target && target[0] && !lii_starts_with(li_z(target), LII_S("arn:")) && !lii_starts_with(li_z(target), LII_S("kafka://")))
         return lii_reply_invalid(
             request, "The Destination of OnFailure must be the ARN of a standard queue, a topic or a bucket, or "
                      "kafka://TOPIC.");
-    if (key && key[0] && !begins_with(key, "arn:"))
+    if (key && key[0] && !lii_starts_with(li_z(key), LII_S("arn:")))
         return lii_reply_invalid(request, "KMSKeyArn must be the ARN of a KMS key.");
     return 0;
 }
@@ -163,7 +159,7 @@ const char *lii_form_words(const li_error *err)
 
     for (i = 0; i < sizeof rows / sizeof rows[0]; i++)
         if (err->detail == LI_DETAIL_MAPPING_OPTIONS && strcmp(err->subject, rows[i].member) == 0 &&
-            begins_with(err->text, rows[i].member))
+            lii_starts_with(li_z(err->text), li_z(rows[i].member)))
             return rows[i].text;
     return err->text;
 }

@@ -28,16 +28,11 @@ typedef struct pool {
     pthread_t threads[POOL_THREADS];
 } pool;
 
-static int starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static int is_invocation(const request *r)
 {
-    if (starts_with(r->target, "/_aws/execute-api/") || starts_with(r->target, "/_aws/lambda-url/"))
+    if (lii_starts_with(li_z(r->target), LII_S("/_aws/execute-api/")) || lii_starts_with(li_z(r->target), LII_S("/_aws/lambda-url/")))
         return 1;
-    return starts_with(r->target, "/20") && strstr(r->target, "invocations");
+    return lii_starts_with(li_z(r->target), LII_S("/20")) && strstr(r->target, "invocations");
 }
 
 /* A running function must not time out because of a save. Its invocations therefore wait only for their own bundle,
@@ -150,9 +145,9 @@ static int kind_of(const request *r)
     const char *type;
 
     /* they need no database, and are wanted most when it is down */
-    if (starts_with(r->target, "/_lambdainvoke/metrics"))
+    if (lii_starts_with(li_z(r->target), LII_S("/_lambdainvoke/metrics")))
         return POOL_INVOCATIONS;
-    if (starts_with(r->target, "/20") || starts_with(r->target, "/_lambdainvoke/")) {
+    if (lii_starts_with(li_z(r->target), LII_S("/20")) || lii_starts_with(li_z(r->target), LII_S("/_lambdainvoke/"))) {
         if (strstr(r->target, "invocations") || strstr(r->target, "/invoke-async"))
             return POOL_INVOCATIONS;
         if (strstr(r->target, "/durable-execution"))
@@ -161,7 +156,7 @@ static int kind_of(const request *r)
     }
     type = MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Content-Type");
     if (MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "X-Amz-Target") ||
-        (type && starts_with(type, "application/x-www-form-urlencoded") && !starts_with(r->target, "/_aws/")))
+        (type && lii_starts_with(li_z(type), LII_S("application/x-www-form-urlencoded")) && !lii_starts_with(li_z(r->target), LII_S("/_aws/"))))
         return POOL_SERVICES;
     return POOL_INVOCATIONS;
 }
@@ -174,7 +169,7 @@ static int may_block(const request *r)
 
     if (strstr(r->target, "/_lambdainvoke/code/")) /* it may pack a folder */
         return 1;
-    if (!starts_with(r->target, "/20") || kind_of(r) != POOL_CONFIGURATION)
+    if (!lii_starts_with(li_z(r->target), LII_S("/20")) || kind_of(r) != POOL_CONFIGURATION)
         return 0;
     if (has_other_services(&context->options) || context->is_shared)
         return 1;
@@ -185,7 +180,7 @@ int pools_take(const request *r, const li_api_request *given)
 {
     if (!r->http->context->is_shared || r->http->context->is_one_loop)
         return may_block(r) || may_wait_for_build(r, given);
-    return !starts_with(r->target, "/_lambdainvoke/health");
+    return !lii_starts_with(li_z(r->target), LII_S("/_lambdainvoke/health"));
 }
 
 void pools_run(request *r, const li_api_request *given)

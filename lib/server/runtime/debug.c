@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 
+#include "base/slice.h"
 #include "server/runtime/debug_session.h"
 
 enum { UPLOAD_TICKS = 10 }; /* between two looks at functions that the Lambda API changes */
@@ -199,11 +200,6 @@ void debug_disconnect(debug_session *s, unsigned process)
     unlock(s);
 }
 
-static int ends_with(li_slice text, const char *end)
-{
-    return text.len >= strlen(end) && memcmp(text.ptr + text.len - strlen(end), end, strlen(end)) == 0;
-}
-
 /* The clock stops at once, because the thread may be late. */
 static void hand_over_locked(debug_session *s)
 {
@@ -217,7 +213,7 @@ static void hand_over_locked(debug_session *s)
 /* An initialization error waits for a guest too, and then becomes that guest's. */
 li_runtime *debug_route(debug_session *s, unsigned process, li_slice target)
 {
-    int is_next = ends_with(target, "/invocation/next");
+    int is_next = lii_ends_with(target, LII_S("/invocation/next"));
     li_runtime *finished = NULL;
     li_runtime *runtime;
 

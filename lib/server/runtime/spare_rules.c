@@ -4,14 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/slice.h"
 #include "server/runtime/spare.h"
 
 /* ---- which functions may have one */
-
-static int begins_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 /* The wrapper, and the variables of the dynamic loader and of the interpreters. NODE_ENV is only for packages. */
 static int is_read_at_start(const char *name)
@@ -19,7 +15,7 @@ static int is_read_at_start(const char *name)
     static const char *const prefixes[] = { "AWS_LAMBDA_EXEC_WRAPPER", "LD_", "NODE_", "PYTHON", "OPENSSL_", "SSL_" };
 
     for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
-        if (begins_with(name, prefixes[i]))
+        if (lii_starts_with(li_z(name), li_z(prefixes[i])))
             return strcmp(name, "NODE_ENV") != 0;
     return 0;
 }
@@ -28,7 +24,7 @@ static int is_read_at_start(const char *name)
 static int has_only_flags_and_numbers(const char *text)
 {
     while (*(text += strspn(text, " "))) {
-        if (begins_with(text, "--")) {
+        if (lii_starts_with(li_z(text), LII_S("--"))) {
             text += strcspn(text, "= ");
             if (*text == '=')
                 text++;
@@ -83,9 +79,9 @@ static int has_lasting_folder(const process_spec *of)
 
 int spare_is_possible(const process_spec *of)
 {
-    int is_python = begins_with(of->runtime, "python3");
+    int is_python = lii_starts_with(li_z(of->runtime), LII_S("python3"));
 
-    if (!is_python && !begins_with(of->runtime, "nodejs"))
+    if (!is_python && !lii_starts_with(li_z(of->runtime), LII_S("nodejs")))
         return 0;
     if (!has_lasting_folder(of) || command_given(&of->context->options, of->runtime))
         return 0;
@@ -104,7 +100,7 @@ static int is_late(const char *variable)
                                          "AWS_LAMBDA_FUNCTION_VERSION=", "AWS_LAMBDA_INITIALIZATION_TYPE=" };
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (begins_with(variable, names[i]))
+        if (lii_starts_with(li_z(variable), li_z(names[i])))
             return 1;
     return 0;
 }

@@ -67,17 +67,11 @@ typedef struct aws_host {
     int is_api;
 } aws_host;
 
-static int ends_with(const char *text, const char *end, const char *suffix)
-{
-    size_t len = strlen(suffix);
-
-    return (size_t)(end - text) >= len && memcmp(end - len, suffix, len) == 0;
-}
-
 /* Returns 0 if the text has no such name. */
 static int find_host(const char *text, aws_host *host)
 {
     const char *dot = strchr(text, '.');
+    li_slice before;
 
     while (dot && strncmp(dot, ".execute-api.", 13) != 0 && strncmp(dot, ".lambda-url.", 12) != 0)
         dot = strchr(dot + 1, '.');
@@ -89,9 +83,10 @@ static int find_host(const char *text, aws_host *host)
     while (host->begin > text && (isalnum((unsigned char)host->begin[-1]) || strchr("-_", host->begin[-1])))
         host->begin--;
     snprintf(host->id, sizeof host->id, "%.*s", (int)(dot - host->begin), host->begin);
-    if (ends_with(text, host->begin, "https://"))
+    before = lii_piece(text, (size_t)(host->begin - text));
+    if (lii_ends_with(before, LII_S("https://")))
         host->scheme = "https://";
-    else if (ends_with(text, host->begin, "wss://"))
+    else if (lii_ends_with(before, LII_S("wss://")))
         host->scheme = "wss://";
     else
         host->scheme = "";
