@@ -4,6 +4,7 @@
  * operation's API reference. */
 #include <stdlib.h>
 
+#include "base/format/xml.h"
 #include "explore/sdk.h"
 
 #define ENTRY_MESSAGE "Rate exceeded" LII_INJECTED
@@ -291,17 +292,10 @@ static void write_form_rest(const batch_call *b, const lii_sdk_request *r, lii_b
 /* Appends the contents of the first XML element with this name, if it has an end tag. */
 static void add_xml_contents(lii_buf *out, const char *xml, const char *name)
 {
-    const char *start, *end;
-    char tag[128];
+    li_slice contents;
 
-    snprintf(tag, sizeof tag, "</%s>", name);
-    end = strstr(xml, tag);
-    snprintf(tag, sizeof tag, "<%s", name);
-    start = strstr(xml, tag);
-    if (start)
-        start = strchr(start, '>');
-    if (start && end && start < end)
-        lii_buf_add(out, start + 1, (size_t)(end - start - 1));
+    if (lii_xml_find(li_z(xml), name, &contents) == LII_XML_WHOLE)
+        lii_buf_add(out, contents.ptr, contents.len);
 }
 
 static void add_xml_failure(const batch_call *b, const lii_sdk_request *r, const char *element, lii_buf *out)

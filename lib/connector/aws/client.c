@@ -97,7 +97,7 @@ static void read_bucket_region(lii_aws_request *r)
     const char *region = header_of(r, "x-amz-bucket-region");
     char element[LII_AWS_REGION + 1];
 
-    lii_aws_element(&r->answer, "<Region>", element, sizeof element);
+    lii_aws_element(&r->answer, "Region", element, sizeof element);
     if (!region)
         region = element;
     if (strlen(region) < LII_AWS_REGION && region[strspn(region, "abcdefghijklmnopqrstuvwxyz0123456789-")] == '\0')

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/crc.h"
+#include "base/format/xml.h"
 #include "base/owed.h"
 #include "base/utf8.h"
 
@@ -125,18 +126,13 @@ static void copy_member(lii_json_value object, const char *name, const char *oth
     copy_line(lii_slice(text, len < sizeof text ? len : sizeof text), out, size);
 }
 
-void lii_aws_element(const lii_buf *xml, const char *tag, char *out, size_t size)
+void lii_aws_element(const lii_buf *xml, const char *name, char *out, size_t size)
 {
-    const char *at = NULL;
-    const char *end = NULL;
+    li_slice text;
 
-    if (xml->len > 0)
-        at = memmem(xml->data, xml->len, tag, strlen(tag));
-    if (at) {
-        at += strlen(tag);
-        end = memchr(at, '<', (size_t)(xml->data + xml->len - at));
-    }
-    copy_line(lii_slice(at, end ? (size_t)(end - at) : 0), out, size);
+    if (lii_xml_find(lii_piece(xml->data, xml->len), name, &text) != LII_XML_WHOLE)
+        text.len = 0;
+    copy_line(text, out, size);
 }
 
 /* A code can have a namespace and a suffix: "com.amazonaws.sqs#QueueDoesNotExist",
@@ -150,8 +146,8 @@ static void read_error(lii_aws_request *r, const char *error_type)
         copy_member(lii_json_root(r->answer.data, r->answer.len), "__type", "code", type, sizeof type);
         copy_member(lii_json_root(r->answer.data, r->answer.len), "message", "Message", r->message, sizeof r->message);
     } else {
-        lii_aws_element(&r->answer, "<Code>", type, sizeof type);
-        lii_aws_element(&r->answer, "<Message>", r->message, sizeof r->message);
+        lii_aws_element(&r->answer, "Code", type, sizeof type);
+        lii_aws_element(&r->answer, "Message", r->message, sizeof r->message);
     }
     if (!type[0] && error_type)
         copy_line(lii_slice(error_type, LI_Z), type, sizeof type);

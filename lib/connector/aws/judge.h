@@ -26,8 +26,8 @@ void lii_aws_judge(lii_aws_request *request, int curl, long http, const char *er
 li_status lii_aws_judge_entry(lii_aws_request *request, lii_json_value entry);
 /* Whether sending that entry again cannot help. */
 int lii_aws_is_entry_final(lii_json_value entry);
-/* Copies the text after the first tag, such as "<Code>". The result is empty if there is no such element. */
-void lii_aws_element(const lii_buf *xml, const char *tag, char *out, size_t size);
+/* Copies the first line of the first element with this name. The result is empty if there is no such element. */
+void lii_aws_element(const lii_buf *xml, const char *name, char *out, size_t size);
 
 /* Writes "ListShards failed (HTTP 400): AccessDeniedException: User: … is not authorized". Advice follows if the
  * cause is a missing permission, a wrong region, an expired key or an untrusted certificate. */

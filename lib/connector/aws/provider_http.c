@@ -137,10 +137,10 @@ static int read_role(provider_call *c)
     li_aws_credentials found;
     char expiration[64];
 
-    lii_aws_element(&c->request.answer, "<AccessKeyId>", found.key, sizeof found.key);
-    lii_aws_element(&c->request.answer, "<SecretAccessKey>", found.secret, sizeof found.secret);
-    lii_aws_element(&c->request.answer, "<SessionToken>", found.token, sizeof found.token);
-    lii_aws_element(&c->request.answer, "<Expiration>", expiration, sizeof expiration);
+    lii_aws_element(&c->request.answer, "AccessKeyId", found.key, sizeof found.key);
+    lii_aws_element(&c->request.answer, "SecretAccessKey", found.secret, sizeof found.secret);
+    lii_aws_element(&c->request.answer, "SessionToken", found.token, sizeof found.token);
+    lii_aws_element(&c->request.answer, "Expiration", expiration, sizeof expiration);
     return lii_aws_fetch_set(c->fetch, lii_slice(found.key, LI_Z), lii_slice(found.secret, LI_Z),
                              lii_slice(found.token, LI_Z), lii_slice(expiration, LI_Z));
 }

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/format/xml.h"
 #include "base/percent.h"
 #include "server/project/skipped.h"
 
@@ -115,21 +116,19 @@ static const char *decode_entity(const char *text, char *out)
     return text + 1;
 }
 
-/* Copies the text of the first element with this name. Returns its end, or NULL if there is none. */
-static const char *read_element(const char *xml, const char *name, char *out, size_t size)
+/* Copies the text of the first element with this name, and decodes its entities. Returns 0 if there is no such element.
+ * A failure's reason may quote only the start of a response, so the end tag may be missing. */
+static int read_element(const char *xml, const char *name, char *out, size_t size)
 {
-    char tag[60];
+    li_slice text;
+    lii_xml_found found = lii_xml_find(li_z(xml), name, &text);
+    const char *at = text.ptr;
     size_t len = 0;
 
-    out[0] = '\0';
-    snprintf(tag, sizeof tag, "<%s>", name);
-    xml = strstr(xml, tag);
-    if (!xml)
-        return NULL;
-    for (xml += strlen(tag); *xml && *xml != '<' && len + 1 < size; len++)
-        xml = decode_entity(xml, &out[len]);
+    while (at < text.ptr + text.len && *at != '<' && len + 1 < size)
+        at = decode_entity(at, &out[len++]);
     out[len] = '\0';
-    return xml;
+    return found != LII_XML_MISSING;
 }
 
 /* ---- operations */
