@@ -5,6 +5,7 @@
 
 #include "base/io.h"
 #include "base/os.h"
+#include "base/utf8.h"
 
 enum { FILE_MAX = 16 << 20, PACKAGE_MAX = 250 << 20 };
 
@@ -67,6 +68,30 @@ static char *read_up_to(const char *path, uint64_t limit, const char *too_large,
 char *lii_file_read(const char *path, size_t *len, const char **why)
 {
     return read_up_to(path, FILE_MAX, "the file is larger than the limit of 16 MB", len, why);
+}
+
+const char *lii_file_make_text(char *data, size_t *len)
+{
+    size_t mark = lii_utf8_mark_length(data, *len);
+
+    if (memchr(data, '\0', *len))
+        return "the file is not UTF-8 text; if it is UTF-16, save it as UTF-8";
+    *len -= mark;
+    memmove(data, data + mark, *len + 1);
+    return NULL;
+}
+
+char *lii_file_read_text(const char *path, size_t *len, const char **why)
+{
+    char *text = lii_file_read(path, len, why);
+
+    if (!text)
+        return NULL;
+    *why = lii_file_make_text(text, len);
+    if (!*why)
+        return text;
+    free(text);
+    return NULL;
 }
 
 char *lii_file_read_package(const char *path, size_t *len, const char **why)

@@ -16,7 +16,11 @@ typedef struct lii_file_info {
 
 /* Read a regular file of at most 16 MB. The caller frees the result, which ends in NUL. NULL: see *why. */
 char *lii_file_read(const char *path, size_t *len, const char **why);
-/* The same for a zip or jar file of code, which may have 250 MB. */
+/* The same for a file that people edit. It removes a byte order mark, and refuses a NUL byte, which UTF-16 has. */
+char *lii_file_read_text(const char *path, size_t *len, const char **why);
+/* Does that in place to data that was read in another way, and ends in NUL. Returns NULL, or why it is no text. */
+const char *lii_file_make_text(char *data, size_t *len);
+/* lii_file_read for a zip or jar file of code, which may have 250 MB. */
 char *lii_file_read_package(const char *path, size_t *len, const char **why);
 /* Read at most len bytes. Returns how many, or a negative number of errno.h. */
 int64_t lii_file_read_start(const char *path, void *data, size_t len);

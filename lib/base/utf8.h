@@ -60,6 +60,12 @@ static inline size_t lii_utf8_end(const char *text, size_t len)
     return at;
 }
 
+/* The length of the byte order mark that some editors put at the start of a text: 3, or 0 if there is none. */
+static inline size_t lii_utf8_mark_length(const char *text, size_t len)
+{
+    return len >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
+}
+
 /* The longest prefix of at most max bytes that does not end inside a sequence. */
 static inline size_t lii_utf8_cut(const char *text, size_t len, size_t max)
 {

@@ -46,9 +46,9 @@ int cli_fail(const char *command, const char *format, ...) __attribute__((format
 /* All of a file; "-" is standard input. NULL and a sentence on stderr when it cannot be read; free it. */
 char *cli_read_file(const char *command, const char *path, size_t *len);
 
-/* Text as people save it: a byte-order mark is taken away, and UTF-16 becomes UTF-8. Returns text, or another block in whose
- * place text was freed; NULL and a sentence on stderr: no memory. */
-char *cli_plain(const char *command, char *text, size_t *len);
+/* Removes the byte order mark of UTF-8, or converts UTF-16 that has its mark. *text is allocated and ends in NUL, and may be
+ * replaced. Returns NULL, or why the text is neither; it is then unchanged. */
+const char *cli_make_utf8(char **text, size_t *len);
 
 /* CLI_USAGE and where: a word that becomes a part of JSON is no UTF-8, as Latin-1 is not. */
 int cli_check_text(const char *command, const char *word);

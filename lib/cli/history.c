@@ -119,14 +119,17 @@ int cli_history_read(const char *path, lii_buf *out)
     size_t len = 0;
     char *text = cli_read_file(command, path, &len);
     const char *name = strcmp(path, "-") == 0 ? "standard input" : path;
+    const char *why;
     int status;
 
     cli_history_begin(out);
-    if (text)
-        text = cli_plain(command, text, &len);
     if (!text)
         return CLI_FAILED;
-    status = join(name, text, len, out);
+    why = cli_make_utf8(&text, &len);
+    if (why)
+        status = cli_fail(command, "%s: %s", name, why);
+    else
+        status = join(name, text, len, out);
     free(text);
     return status;
 }

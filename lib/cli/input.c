@@ -1,15 +1,15 @@
 /* input.c - what people hand over: files, standard input and JSON words, as editors and shells save them. */
 #include <errno.h>
 #include <getopt.h>
+#include <iconv.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/file.h"
 #include "base/utf8.h"
 #include "cli/cli.h"
 #include "json/scan.h"
-
-static const char mark[] = "\xEF\xBB\xBF";
 
 /* ---- files */
 
@@ -62,67 +62,62 @@ char *cli_read_file(const char *command, const char *path, size_t *len)
     return text;
 }
 
-/* ---- UTF-16, as `>` in Windows PowerShell and "Unicode" in other programs write it */
+/* ---- encodings */
 
-/* The place of the low byte in each pair, 0 or 1; -1: it is no UTF-16. Without a mark it shows by the NUL beside a bracket. */
-static int find_low(const char *text, size_t len)
+static const char not_utf8[] = "the text is not UTF-8; save it as UTF-8, or as UTF-16 with a byte order mark";
+
+/* `>` in Windows PowerShell, and "Unicode" in other programs, write UTF-16 with this mark. */
+static int has_utf16_mark(const char *text, size_t len)
 {
     if (len < 2)
-        return -1;
-    if (memcmp(text, "\xFF\xFE", 2) == 0 || (text[0] && !text[1]))
         return 0;
-    return memcmp(text, "\xFE\xFF", 2) == 0 || (!text[0] && text[1]) ? 1 : -1;
+    return memcmp(text, "\xFF\xFE", 2) == 0 || memcmp(text, "\xFE\xFF", 2) == 0;
 }
 
-static uint32_t pair_at(const char *text, size_t i, int low)
+/* iconv takes the byte order from the mark, and removes the mark. out has space for *out_len bytes. */
+static const char *convert_utf16(char *in, size_t in_len, char *out, size_t *out_len)
 {
-    return (uint32_t)(unsigned char)text[i + (size_t)low] | (uint32_t)(unsigned char)text[i + 1 - (size_t)low] << 8;
+    iconv_t converter = iconv_open("UTF-8", "UTF-16");
+    size_t out_left = *out_len;
+    size_t result;
+
+    if ((intptr_t)converter == -1)
+        return "this system's iconv cannot convert UTF-16; save the text as UTF-8";
+    result = iconv(converter, &in, &in_len, &out, &out_left);
+    iconv_close(converter);
+    if (result == (size_t)-1)
+        return "the text has the byte order mark of UTF-16, but is truncated or has an unpaired surrogate";
+    *out_len -= out_left;
+    return NULL;
 }
 
-/* A lone half of a surrogate pair becomes three bytes that are no UTF-8: who reads them names the place. */
-static size_t encode(uint32_t code, char *out)
+static const char *replace_utf16(char **text, size_t *len)
 {
-    static const unsigned char first[] = { 0, 0, 0xC0, 0xE0, 0xF0 };
-    size_t n = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4, i;
+    size_t converted_len = *len / 2 * 3; /* two bytes become three at most */
+    char *converted = malloc(converted_len + 1);
+    const char *why;
 
-    for (i = n - 1; i > 0; i--, code >>= 6)
-        out[i] = (char)(0x80 | (code & 0x3F));
-    out[0] = (char)(first[n == 1 ? 0 : n] | code);
-    return n;
+    if (!converted)
+        return "out of memory";
+    why = convert_utf16(*text, *len, converted, &converted_len);
+    if (why) {
+        free(converted);
+        return why;
+    }
+    converted[converted_len] = '\0';
+    free(*text);
+    *text = converted;
+    *len = converted_len;
+    return NULL;
 }
 
-char *cli_plain(const char *command, char *text, size_t *len)
+const char *cli_make_utf8(char **text, size_t *len)
 {
-    int low = find_low(text, *len);
-    size_t i, n = 0;
-    char *out;
-
-    if (low < 0) {
-        if (*len >= 3 && memcmp(text, mark, 3) == 0) {
-            *len -= 3;
-            memmove(text, text + 3, *len + 1);
-        }
-        return text;
-    }
-    out = malloc(*len / 2 * 3 + 1);
-    for (i = 0; out && i + 1 < *len; i += 2) {
-        uint32_t code = pair_at(text, i, low), next = i + 3 < *len ? pair_at(text, i + 2, low) : 0;
-
-        if (code >= 0xD800 && code < 0xDC00 && next >= 0xDC00 && next < 0xE000) {
-            code = 0x10000 + ((code - 0xD800) << 10) + (next - 0xDC00);
-            i += 2;
-        }
-        if (i > 0 || code != 0xFEFF)
-            n += encode(code, out + n);
-    }
-    free(text);
-    if (!out) {
-        cli_fail(command, "out of memory");
-        return NULL;
-    }
-    out[n] = '\0';
-    *len = n;
-    return out;
+    if (has_utf16_mark(*text, *len))
+        return replace_utf16(text, len);
+    if (lii_utf8_end(*text, *len) < *len || lii_file_make_text(*text, len) != NULL)
+        return not_utf8;
+    return NULL;
 }
 
 /* ---- words */
@@ -140,8 +135,7 @@ const char *cli_json(const char *command, const char *name, const char *word)
 {
     lii_json_error error;
 
-    if (strncmp(word, mark, 3) == 0)
-        word += 3;
+    word += lii_utf8_mark_length(word, strlen(word));
     if (lii_json_check(word, strlen(word), LII_JSON_DEPTH, &error) == 0)
         return word;
     cli_fail(command, "%s is not JSON at byte %zu (line %u, column %u): %s", name, error.offset, (unsigned)error.line,
@@ -160,11 +154,11 @@ typedef struct walk {
 /* Files that were joined have marks in the middle. */
 static int give_line(walk *w, const char *line, size_t len)
 {
+    size_t mark = lii_utf8_mark_length(line, len);
+
     w->number++;
-    if (len >= 3 && memcmp(line, mark, 3) == 0) {
-        line += 3;
-        len -= 3;
-    }
+    line += mark;
+    len -= mark;
     return strspn(line, " \t\r\n") < len ? w->each(w->user, line, len, w->number) : CLI_OK;
 }
 
@@ -181,25 +175,44 @@ static int each_line_in(walk *w, const char *text, size_t len)
     return status;
 }
 
-/* UTF-16 is read whole; anything else line by line, as it comes. */
+/* Takes the first line, which has the mark, and converts it together with the rest of the file. */
+static int each_line_of_utf16(const char *command, FILE *file, const char *name, char *line, size_t len, walk *w)
+{
+    char *text = read_rest(command, name, file, line, &len);
+    const char *why;
+    int status;
+
+    if (!text)
+        return CLI_FAILED;
+    why = replace_utf16(&text, &len);
+    if (why)
+        status = cli_fail(command, "%s: %s", name, why);
+    else
+        status = each_line_in(w, text, len);
+    free(text);
+    return status;
+}
+
+/* UTF-8 is read line by line, as it comes, and the commands report a line that is not valid. A NUL byte in the first line
+ * refuses the whole file, because none of its lines would be. */
 static int each_line_of(const char *command, FILE *file, const char *name, walk *w)
 {
     char *line = NULL;
-    size_t size = 0, all;
+    size_t size = 0;
     int status = CLI_OK;
     ssize_t len;
 
     while (status == CLI_OK && (len = getline(&line, &size, file)) >= 0) {
-        if (w->number == 0 && find_low(line, (size_t)len) >= 0) {
-            all = (size_t)len;
-            line = read_rest(command, name, file, line, &all);
-            line = line ? cli_plain(command, line, &all) : NULL;
-            status = line ? each_line_in(w, line, all) : CLI_FAILED;
-            break;
-        }
+        int is_first = w->number == 0;
+
+        if (is_first && has_utf16_mark(line, (size_t)len))
+            return each_line_of_utf16(command, file, name, line, (size_t)len, w);
         if (len > 0 && line[len - 1] == '\n')
             len--;
-        status = give_line(w, line, (size_t)len);
+        if (is_first && memchr(line, '\0', (size_t)len))
+            status = cli_fail(command, "%s: %s", name, not_utf8);
+        else
+            status = give_line(w, line, (size_t)len);
     }
     if (status == CLI_OK && ferror(file))
         status = cli_fail(command, "%s: %s", name, strerror(errno));

@@ -39,7 +39,8 @@ static int read_options(request *r, int argc, char **argv, int *exit_status)
     return 0;
 }
 
-/* What people save as JSON may begin with a mark or be UTF-16. Anything else goes as it is: there are functions for it. */
+/* JSON with the byte order mark of UTF-8 or UTF-16 is sent as plain UTF-8. Any other payload is sent unchanged, because
+ * some functions take any bytes. */
 static char *read_payload(const request *r, size_t *len)
 {
     char *text = r->file ? cli_read_file("invoke", r->file, len) : strdup(r->payload ? r->payload : "{}"), *plain;
@@ -51,9 +52,10 @@ static char *read_payload(const request *r, size_t *len)
         return text;
     n = *len;
     plain = malloc(n + 1);
-    if (plain)
-        plain = cli_plain("invoke", memcpy(plain, text, n + 1), &n);
-    if (!plain || lii_json_check(plain, n, LII_JSON_DEPTH, NULL) != 0) {
+    if (!plain)
+        return text;
+    memcpy(plain, text, n + 1);
+    if (cli_make_utf8(&plain, &n) != NULL || lii_json_check(plain, n, LII_JSON_DEPTH, NULL) != 0) {
         free(plain);
         return text;
     }

@@ -1,5 +1,6 @@
 /* template.c - a template is read: its sections in their order, then each resource; and what is said about it. */
 #include "base/format/names.h"
+#include "base/utf8.h"
 #include "template/existing_bucket.h"
 #include "template/external.h"
 #include "template/messaging.h"
@@ -40,10 +41,11 @@ static char next_visible(const char *text, size_t len, size_t *at)
     return *at < len ? text[(*at)++] : '\0';
 }
 
-/* Text that begins like JSON is read as JSON, so that its mistakes, such as comments, are reported in JSON's terms. */
+/* Text that begins like JSON is read as JSON, so that its mistakes, such as comments, are reported in JSON's terms.
+ * libyaml reads a byte order mark itself, also that of UTF-16. */
 lii_node *lii_tree_read_text(li_template *t, const char *text, size_t len, lii_wrong *wrong)
 {
-    size_t mark = len >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+    size_t mark = lii_utf8_mark_length(text, len);
     size_t at = mark;
     char first = next_visible(text, len, &at);
     char second = first == '{' ? next_visible(text, len, &at) : first;
@@ -54,11 +56,9 @@ lii_node *lii_tree_read_text(li_template *t, const char *text, size_t len, lii_w
 
     wrong->warn = warn;
     wrong->user = t;
-    if (is_json && !mark)
-        return lii_tree_read_json(&t->tree, text, len, wrong);
-    root = lii_tree_read_yaml(&t->tree, text, len, wrong);
-    if (!root && is_json) /* YAML accepts a byte-order mark, and JSON does not. */
+    if (is_json)
         return lii_tree_read_json(&t->tree, text + mark, len - mark, wrong);
+    root = lii_tree_read_yaml(&t->tree, text, len, wrong);
     while (len > 0 && (unsigned char)text[len - 1] <= ' ')
         len--;
     /* A YAML template may begin with a quoted key, too, but it hardly ever ends with a brace in the first column. */

@@ -44,12 +44,16 @@ printf 'true\ntrue\n' > "$tmp/wanted"
 printf "\357\273\277$line\r\n\r\n  \r\n\357\273\277$line\r\n" > "$tmp/lines"
 "$cli" match "$tmp/lines" > "$tmp/got"
 expect 'marks and empty lines' 0 $? "$tmp/wanted" "$tmp/got"
+printf 'lambdainvoke match: standard input: the text %s\n' 'is not UTF-8; save it as UTF-8, or as UTF-16 with a byte order mark' > "$tmp/unmarked"
+printf 'lambdainvoke match: standard input: the text %s\n' 'has the byte order mark of UTF-16, but is truncated or has an unpaired surrogate' > "$tmp/truncated"
 for kind in LE BE; do
     printf "$line\r\n\r\n$line" | { [ $kind = LE ] && printf '\377\376' || printf '\376\377'; iconv -f UTF-8 -t UTF-16$kind; } > "$tmp/lines"
     "$cli" match "$tmp/lines" > "$tmp/got"
     expect "UTF-16$kind" 0 $? "$tmp/wanted" "$tmp/got"
-    tail -c +3 "$tmp/lines" | "$cli" match > "$tmp/got"
-    expect "UTF-16$kind without a mark" 0 $? "$tmp/wanted" "$tmp/got"
+    tail -c +3 "$tmp/lines" | "$cli" match > "$tmp/got" 2>&1
+    expect "UTF-16$kind without a mark" 1 $? "$tmp/unmarked" "$tmp/got"
+    head -c 9 "$tmp/lines" | "$cli" match > "$tmp/got" 2>&1
+    expect "UTF-16$kind that ends inside a character" 1 $? "$tmp/truncated" "$tmp/got"
 done
 
 # an event that is as deep as one may be has no room in a line, and that is said

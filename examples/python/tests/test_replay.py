@@ -299,7 +299,14 @@ def test_what_cannot_be_replayed_says_why(lambda_engine, history, said):
         lambda_engine.replay(history, order())
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le"])
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "latin-1"])
+def test_an_encoding_is_not_guessed(lambda_engine, tmp_path, encoding):
+    (tmp_path / "order.json").write_bytes('["Zoë"]'.encode(encoding))
+    with pytest.raises(Error, match="order.json is not UTF-8; save it as UTF-8, or as UTF-16 with a byte order mark"):
+        lambda_engine.replay(tmp_path / "order.json", order())
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 def test_files_as_powershell_saves_them(lambda_engine, tmp_path, encoding):
     (tmp_path / "order.json").write_bytes(ORDER_17.read_text().replace("\n", "\r\n").encode(encoding))
     lambda_engine.replay(tmp_path / "order.json", order("charge", "pack", "cool-off", "ship"))

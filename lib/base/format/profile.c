@@ -33,12 +33,7 @@ static int is_name(li_slice name, li_slice other)
 void lii_profile_begin(lii_profile_reader *r, const char *text)
 {
     memset(r, 0, sizeof *r);
-    if (!text)
-        r->at = "";
-    else if (strncmp(text, "\xEF\xBB\xBF", 3) == 0)
-        r->at = text + 3;
-    else
-        r->at = text;
+    r->at = text ? text : "";
 }
 
 /* [ profile   "my name" ] becomes: profile my name */
@@ -121,13 +116,6 @@ li_slice lii_profile_first_word(li_slice value)
 }
 
 /* ---- checks */
-
-const char *lii_profile_check_encoding(const char *text, size_t len)
-{
-    if (memchr(text, '\0', len))
-        return "the file is not UTF-8 text; if it is UTF-16, save it as UTF-8";
-    return NULL;
-}
 
 /* A name with an invisible character would be ignored like any unknown one. */
 static const char *check_setting(const lii_profile_reader *r)

@@ -1,8 +1,8 @@
 /* profile.h - reads the INI format of ~/.aws/credentials and ~/.aws/config. The AWS connector and the server use it.
  *
  * It follows Python's configparser, which boto3 uses: names have any letter case, lines end in LF, CRLF or CR, Unicode
- * white space is stripped, and all sections inherit from [DEFAULT]. It also accepts a byte order mark, and settings
- * before the first header, which belong to the section "". A text is a C string, and may be NULL. */
+ * white space is stripped, and all sections inherit from [DEFAULT]. It also accepts settings before the first header,
+ * which belong to the section "". A text is a C string as lii_file_read_text returns it, and may be NULL. */
 #ifndef LII_BASE_FORMAT_PROFILE_H
 #define LII_BASE_FORMAT_PROFILE_H
 
@@ -29,8 +29,7 @@ int lii_profile_next(lii_profile_reader *r); /* moves to the next line that is n
 int lii_profile_is(const lii_profile_reader *r, const char *name); /* the line sets this name, and is not nested */
 li_slice lii_profile_first_word(li_slice value); /* keys have no spaces, so the rest of their line is a comment */
 
-/* These return NULL, or what is wrong. The second one finds what boto3 refuses in a section, or reads differently. */
-const char *lii_profile_check_encoding(const char *text, size_t len);
+/* Finds what boto3 refuses in a section, or reads differently. Returns NULL, or what is wrong. */
 const char *lii_profile_check(const char *text, const char *section, unsigned *line);
 
 /* The line of a section's header, such as "default" or "profile ci", or 0 if there is none. */

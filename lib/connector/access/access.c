@@ -117,18 +117,14 @@ static int is_object(const char *text, size_t len)
 static const char *read_login_file(const char *path, lii_buf *out)
 {
     const char *why = NULL;
-    const char *text, *colon;
+    const char *colon;
     size_t len = 0;
     size_t line;
-    char *file = lii_file_read(path, &len, &why);
+    char *text = lii_file_read_text(path, &len, &why);
     lii_json_writer w;
 
-    if (!file)
+    if (!text)
         return why;
-    text = file;
-    if (strncmp(file, "\xEF\xBB\xBF", 3) == 0) /* a byte order mark */
-        text += 3;
-    len -= (size_t)(text - file);
     line = strcspn(text, "\r\n");
     colon = memchr(text, ':', line);
     if (is_object(text, len)) {
@@ -143,7 +139,7 @@ static const char *read_login_file(const char *path, lii_buf *out)
     } else {
         why = "it must contain one line USER:PASSWORD, or a JSON object with \"username\" and \"password\"";
     }
-    free(file);
+    free(text);
     if (why)
         return why;
     if (out->status != LI_OK)

@@ -31,13 +31,9 @@ int lii_aws_from_file(lii_aws_fetch *f, const char *path)
     int is_set;
 
     lii_aws_fetch_watch(f, path);
-    text = lii_file_read(path, &len, &why);
-    if (text)
-        why = lii_profile_check_encoding(text, len);
-    if (why) {
-        free(text);
+    text = lii_file_read_text(path, &len, &why);
+    if (!text)
         return lii_aws_fetch_fail(f, "cannot read %.200s: %s", path, why);
-    }
     lii_profile_choose_keys(text, profile ? profile : lii_aws_getenv("AWS_PROFILE"), &keys);
     snprintf(f->origin, sizeof f->origin, "the profile [%.60s] of %.200s", keys.profile, path);
     is_set = lii_aws_fetch_set(f, keys.key, keys.secret, keys.token, LII_S(""));

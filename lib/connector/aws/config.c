@@ -93,9 +93,7 @@ int lii_aws_config_read_file(lii_aws_config *c, const char *path, lii_aws_file *
         return lii_aws_config_fail(c, "out of memory");
     if (!lii_file_exists(file->path, &file->stamp) || file->stamp.is_folder || strcmp(file->path, "/dev/null") == 0)
         return 1;
-    file->text = lii_file_read(file->path, &len, &why);
-    if (file->text)
-        why = lii_profile_check_encoding(file->text, len);
+    file->text = lii_file_read_text(file->path, &len, &why);
     return !why || lii_aws_config_fail(c, "cannot read %.120s: %s", file->path, why);
 }
 

@@ -91,15 +91,13 @@ static int set_header(provider_call *c, const char *name, li_slice value)
 static char *read_token(lii_aws_fetch *f, const char *path, li_slice *token)
 {
     const char *why = NULL;
-    char *text = lii_file_read(path, &token->len, &why);
+    char *text = lii_file_read_text(path, &token->len, &why);
 
     if (!text) {
         lii_aws_fetch_fail(f, "cannot read the token file %.300s: %s", path, why);
         return NULL;
     }
-    *token = lii_slice(text, LI_Z);
-    if (strncmp(text, "\xEF\xBB\xBF", 3) == 0) /* a byte order mark */
-        *token = lii_slice(text + 3, LI_Z);
+    token->ptr = text;
     while (token->len > 0 && strchr(" \r\n", token->ptr[token->len - 1]))
         token->len--;
     return text;

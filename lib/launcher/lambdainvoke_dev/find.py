@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import enum
 import functools
 import os
@@ -55,11 +56,14 @@ class Project:
 
 
 def _read(file: Path) -> bytes:
-    """Without its NUL bytes, UTF-16 can be searched like ASCII."""
+    """Returns the start of a file in UTF-8. A file is in UTF-16 only if it has that byte order mark."""
     if not os.path.isfile(file) or not os.access(file, os.R_OK):
         return b""
     with file.open("rb") as stream:
-        return stream.read(TEMPLATE_BYTES_MAX).replace(b"\0", b"")
+        data = stream.read(TEMPLATE_BYTES_MAX)
+    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return data.decode("utf-16", "replace").encode()
+    return data
 
 
 def _is_service(file: Path) -> bool:

@@ -109,14 +109,14 @@ int credentials_are_emulators(const server_options *o)
     return o->emulator && !o->is_signed && !o->has_aws_credentials;
 }
 
-/* The file may be a pipe, which lii_file_read refuses. */
+/* The file may be a pipe, which lii_file_read_text refuses. */
 const char *credentials_read(const char *path)
 {
     FILE *file = fopen(path, "re");
     const char *why = "the file cannot be read, or is larger than 16 MB";
     char piece[1024];
     lii_buf text;
-    size_t n;
+    size_t n, len;
 
     if (!file)
         return "the file cannot be read";
@@ -124,8 +124,9 @@ const char *credentials_read(const char *path)
     text.limit = MAX_FILE_BYTES;
     while (text.status == LI_OK && (n = fread(piece, 1, sizeof piece, file)) > 0)
         lii_buf_add(&text, piece, n);
+    len = text.len;
     if (!ferror(file) && lii_buf_add_byte(&text, '\0') == LI_OK)
-        why = lii_profile_check_encoding(text.data, text.len - 1);
+        why = lii_file_make_text(text.data, &len);
     if (!why)
         why = take_keys(text.data);
     fclose(file);
@@ -139,19 +140,18 @@ const char *credentials_choose(const char *path, credentials *found)
     const char *why = NULL;
     lii_profile_keys chosen;
     size_t len;
-    char *text = lii_file_read(path, &len, &why);
+    char *text = lii_file_read_text(path, &len, &why);
 
     memset(found, 0, sizeof *found);
     if (!text)
         return why;
     if (!profile || !profile[0])
         profile = getenv("AWS_PROFILE");
-    why = lii_profile_check_encoding(text, len);
-    if (!why && lii_profile_choose_keys(text, profile, &chosen)) {
+    if (lii_profile_choose_keys(text, profile, &chosen)) {
         snprintf(found->id, sizeof found->id, "%.*s", (int)chosen.key.len, chosen.key.ptr);
         snprintf(found->secret, sizeof found->secret, "%.*s", (int)chosen.secret.len, chosen.secret.ptr);
         snprintf(found->token, sizeof found->token, "%.*s", (int)chosen.token.len, chosen.token.ptr);
-    } else if (!why) {
+    } else {
         why =
             "the profile (AWS_PROFILE, [default] or the first one) must contain aws_access_key_id and aws_secret_access_key";
     }

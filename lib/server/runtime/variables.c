@@ -369,7 +369,7 @@ static void add_files_of_profiles(lii_buf *list, const char *variable, const cha
     else
         snprintf(path, sizeof path, "%s/.aws/%s", home ? home : "", usual);
     add_if_hidden(list, path);
-    text = lii_file_read(path, &len, &why);
+    text = lii_file_read_text(path, &len, &why);
     for (lii_profile_begin(&r, text); list->len < LIST_BYTES_MAX && lii_profile_next(&r);) {
         if (!lii_profile_is(&r, "ca_bundle") && !lii_profile_is(&r, "web_identity_token_file") &&
             !lii_profile_is(&r, "credential_process"))

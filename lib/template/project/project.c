@@ -112,18 +112,11 @@ char *lii_project_read_text(li_project *p, const char *path)
 {
     const char *why;
     size_t len = 0;
-    char *text = lii_file_read(path, &len, &why);
+    char *text = lii_file_read_text(path, &len, &why);
 
     lii_project_note_file(p, path);
-    if (!text || strlen(text) != len) {
-        if (text)
-            why = "the file is not UTF-8 text; if it is UTF-16, save it as UTF-8";
+    if (!text)
         lii_project_add_problem(p, 1, path, 0, 0, "%s", why);
-        free(text);
-        return NULL;
-    }
-    if (strncmp(text, "\xef\xbb\xbf", 3) == 0)
-        memmove(text, text + 3, len - 2);
     return text;
 }
 

@@ -82,6 +82,8 @@ with open(sys.argv[1] + "/whole.json", encoding="utf-8") as file:
     history = json.load(file)
 text, events = json.dumps(history, indent=4).replace("\n", "\r\n"), history["Events"]
 save("utf-16", text, "utf-16")
+save("unmarked", text, "utf-16-le")
+save("latin-1", text.replace("charge", "ch\u00e4rge"), "latin-1")
 save("mark", text, "utf-8-sig")
 save("events", json.dumps(events, indent=4))
 first, rest = {"Events": events[:5], "NextMarker": "6"}, {"Events": events[5:]}
@@ -94,6 +96,9 @@ END
 for file in utf-16 mark events pages array; do
     has $file '' "$cli" durable replay "$tmp/saved-$file" order
     fails $file-renamed 1 'event 2: StepStarted "charge" expected, got "bill"' "$cli" durable replay "$tmp/saved-$file" order-new
+done
+for file in unmarked latin-1; do
+    fails $file 1 "saved-$file: the text is not UTF-8" "$cli" durable replay "$tmp/saved-$file" order
 done
 fails first 1 'the history goes on after event 5' "$cli" durable replay "$tmp/saved-first" order
 fails cut 1 'saved-cut is truncated' "$cli" durable replay "$tmp/saved-cut" order

@@ -160,7 +160,7 @@ static const struct {
     { "[a]\n" KEYS("A") "[default]\n" KEYS("D"), "missing", "D" },
     { "# keys: old\n\n[a]\n" KEYS("A") "[b]\n" KEYS("B"), "", "A" },
     { KEYS("A") "[b]\n" KEYS("B"), NULL, "A" },
-    { "\xEF\xBB\xBF[ default ] ; ours\r\n  AWS_ACCESS_KEY_ID=D # new\r\n  aws_secret_access_key : s", NULL, "D" },
+    { "[ default ] ; ours\r\n  AWS_ACCESS_KEY_ID=D # new\r\n  aws_secret_access_key : s", NULL, "D" },
     { "[default]\n" KEYS("D") "s3 =\n  aws_access_key_id = NESTED\n;aws_access_key_id = OLD\n", NULL, "D" },
     { "[default]\naws_access_key_id = D\n[b]\n" KEYS("B"), NULL, NULL },
     { "[default]\raws_access_key_id\xC2\xA0= D\xC2\xA0\raws_secret_access_key = s\xC2\xA0# new\r", NULL, "D" },

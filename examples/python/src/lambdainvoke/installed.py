@@ -11,6 +11,8 @@ from importlib import metadata
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from .text import decode_file
+
 if TYPE_CHECKING:
     from .code import Code
 
@@ -102,8 +104,7 @@ def _read_requirements(file: Path, seen: set[Path]) -> list[str]:
     seen.add(file)
     if len(seen) > _MOST_FILES or not file.is_file():
         raise _Unknown
-    data = file.read_bytes()
-    text = data.decode("utf-16" if data.startswith((b"\xff\xfe", b"\xfe\xff")) else "utf-8-sig", errors="replace")
+    text = decode_file(file.read_bytes(), errors="replace")
     found: list[str] = []
     for line in (line.partition("#")[0].strip() for line in text.splitlines()):
         included = re.match(r"(?:-r|--requirement)[\s=]*(.+)", line)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import threading
+from contextlib import suppress
 from importlib import import_module
 from os import PathLike
 from pathlib import Path
@@ -12,6 +13,7 @@ from typing import Any, Callable
 from unittest import mock
 
 from .errors import Error
+from .text import decode_file
 
 __tracebackhide__ = True  # pytest shows the line of the test
 _YEARS_AHEAD = 32503680000000  # what is open in the history stays so: the SDK compares times with its clock
@@ -46,13 +48,20 @@ def _data(event: dict[str, object], details: dict[str, Any], name: str) -> objec
     return data.get("Payload")
 
 
+def _read_text(path: str | PathLike[str]) -> str:
+    with suppress(UnicodeDecodeError):
+        text = decode_file(Path(path).read_bytes())
+        if "\0" not in text:
+            return text
+    raise Error("LI_E_JSON", f"{path} is not UTF-8; save it as UTF-8, or as UTF-16 with a byte order mark")
+
+
 def _parse(path: str | PathLike[str]) -> list[Any]:
-    """The documents of a file as people save it: pages one after another, UTF-16 and with a byte-order mark as well."""
-    data = Path(path).read_bytes()
+    """Returns the JSON documents of a file, which may have several pages of a history one after another."""
+    text = _read_text(path).strip()
     found: list[Any] = []
     why: object = "it is empty"
     try:
-        text = data.decode(json.detect_encoding(data)).strip()
         at = 0
         while at < len(text):
             if text[0] not in "{[":

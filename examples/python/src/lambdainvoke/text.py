@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import json
 from typing import Any, Callable
 
@@ -24,6 +25,13 @@ def write(value: object, encode: Callable[[object], str] = encode_json) -> bytes
         raise NotJson("it is nested too deeply") from None
     except (TypeError, ValueError) as error:
         raise NotJson(str(error)) from None
+
+
+def decode_file(data: bytes, errors: str = "strict") -> str:
+    """A file is in UTF-16 if it has that byte order mark, and otherwise in UTF-8, with or without a mark."""
+    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return data.decode("utf-16", errors)
+    return data.decode("utf-8-sig", errors)
 
 
 def read(text: str) -> Any:
