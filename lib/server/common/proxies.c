@@ -1,8 +1,8 @@
 /* proxies.c - keeps proxies (proxy.c) of functions in the ministack of --emulator, so that its services can invoke
  * the functions. A thread of its own makes the calls, and also runs the jobs of forward.c and triggers.c.
  *
- * A function gets its proxy only when a job wants it, or if ministack has one from a previous run. Until then its name
- * is free in ministack, because the scripts for release 0.3 create a proxy there themselves.
+ * A function gets its proxy only when a job wants it, or if ministack has one from a previous run. A proxy takes
+ * several calls, and most functions are never invoked by ministack.
  *
  * Once a second, the thread compares the engine's functions with what it has sent, and sends the differences. It also
  * asks for one proxy, whose absence means that ministack has lost its state. A job updates only the functions that it
@@ -186,15 +186,12 @@ static int may_call(void)
 /* Takes qualifiers. A failure is logged once, and a wrong account ID only for the triggers that it affects. */
 static void send_function(known_proxy *k, cJSON *qualifiers)
 {
-    int is_by_hand;
-    li_status status = proxy_put(proxies.context, k->name, qualifiers, &is_by_hand, &proxies.err);
+    li_status status = proxy_put(proxies.context, k->name, qualifiers, &proxies.err);
     int is_news = status != LI_OK && status != k->status && status != LI_E_VALIDATION;
 
     if (!is_down(status) && is_news)
         log_line(LI_LOG_WARN, "the emulator cannot invoke %s: %s", k->name,
                  proxies.err.text[0] ? proxies.err.text : li_strerror(status));
-    if (is_by_hand) /* its script will create it again if ministack loses its state */
-        free(lii_table_remove(&proxies.wanted, k->name, strlen(k->name)));
     cJSON_Delete(k->qualifiers);
     k->qualifiers = qualifiers;
     k->status = status;

@@ -74,17 +74,6 @@ static int leads_here(const server_context *context, const cJSON *function)
     return find_server(function) && strcmp(find_server(function), callback_of(context)) == 0;
 }
 
-/* The guide of release 0.3 had users create proxies, without our description. They still work. */
-static int is_made_by_hand(const proxy *p, const cJSON *function)
-{
-    const cJSON *environment = cJSON_GetObjectItemCaseSensitive(function, "Environment");
-    const char *url = member_text(cJSON_GetObjectItemCaseSensitive(environment, "Variables"), URL_VARIABLE);
-    char path[200];
-
-    snprintf(path, sizeof path, FUNCTIONS "/%s/invocations", p->name);
-    return !find_server(function) && strstr(url, path) != NULL;
-}
-
 /* The members of a request that set the proxy's URL. */
 static cJSON *make_input(const proxy *p, const char *qualifier)
 {
@@ -209,19 +198,13 @@ static li_status check_account(const proxy *p, const cJSON *function)
     return LI_E_VALIDATION;
 }
 
-li_status proxy_put(const server_context *context, const char *name, const cJSON *qualifiers, int *is_by_hand,
-                    li_error *err)
+li_status proxy_put(const server_context *context, const char *name, const cJSON *qualifiers, li_error *err)
 {
     const proxy p = { context, name, err };
     cJSON *function;
     cJSON *listed = NULL;
     li_status status = describe(&p, &function);
 
-    *is_by_hand = status == LI_OK && is_made_by_hand(&p, function);
-    if (*is_by_hand) {
-        cJSON_Delete(function);
-        return LI_OK;
-    }
     if (status == LI_OK)
         status = check_existing(&p, function);
     if (status == LI_OK)

@@ -14,10 +14,8 @@ li_status proxy_each(const server_context *context, void (*visit)(const char *na
 /* Errors: LI_E_NOT_FOUND ministack has no function of this name. */
 li_status proxy_check(const server_context *context, const char *name, li_error *err);
 /* Creates or updates a proxy. qualifiers is an array with the names of the function's versions and aliases.
- * A proxy that the user has made stays as it is, and sets *is_by_hand.
  * Errors: LI_E_CONFLICT ministack has another function of this name; LI_E_VALIDATION it has another account ID. */
-li_status proxy_put(const server_context *context, const char *name, const cJSON *qualifiers, int *is_by_hand,
-                    li_error *err);
+li_status proxy_put(const server_context *context, const char *name, const cJSON *qualifiers, li_error *err);
 /* Deletes the function of this name only if it is a proxy that leads to this server. */
 li_status proxy_delete(const server_context *context, const char *name, li_error *err);
 /* Asks ministack to send the tasks of state machines for a service to this server, and returns whether it will. Only
@@ -59,10 +57,8 @@ void state_machines_take_response(li_slice body);
 /* The rest is only for jobs. */
 /* Returns the response of DescribeStateMachine, for the caller to delete, or NULL. */
 cJSON *state_machine_describe(const server_options *o, const char *arn);
-/* The state machine of this name has got a template's definition. */
-void state_machine_note_created(const char *name);
-/* Lets a client's CreateStateMachine succeed if a template's state machine has its name. */
-void state_machine_make_way(const server_options *o, const cJSON *request);
+/* Call it when a state machine is created, so that the failures of its executions are printed. */
+void state_machines_need_reports(void);
 
 /* ---- triggers.c */
 

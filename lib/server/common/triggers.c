@@ -232,7 +232,7 @@ static void run_state_machine_job(proxies_job *job)
     cJSON *input = cJSON_Parse(j->input);
 
     c.mode = ONLY_WARN;
-    state_machine_note_created(name_of_machine(input));
+    state_machines_need_reports();
     check_state_machine(&c, input);
     cJSON_Delete(input);
     free(j);
@@ -326,11 +326,9 @@ static void check_arns(check *c, const char *text)
 static void check_states_request(check *c, const li_api_request *request, const char *body)
 {
     cJSON *input = cJSON_Parse(body);
-    char scope[100];
 
-    snprintf(scope, sizeof scope, "/%s/states/", c->options->region);
-    if (is_operation(request, "CreateStateMachine") && contains(find_header(request, "Authorization"), scope))
-        state_machine_make_way(c->options, input);
+    if (is_operation(request, "CreateStateMachine"))
+        state_machines_need_reports();
     if (is_operation(request, "StartExecution StartSyncExecution"))
         prepare_execution(c, member_text(input, "stateMachineArn"));
     else

@@ -319,49 +319,17 @@ def test_a_function_gets_its_proxy_when_the_name_is_free(emulator: Emulator) -> 
         wait_until("the return of the proxy", lambda: "Late" in descriptions(emulator))
 
 
-def test_a_proxy_that_was_made_for_release_0_3_stays(emulator: Emulator) -> None:
-    address = f"127.0.0.1:{reserve_port()}"
-    variables = {"MINISTACK_LAMBDA_PROXY_URL": f"http://{address}/2015-03-31/functions/ByHand/invocations"}
-    arn = create_function(emulator.url, "ByHand", Environment={"Variables": variables})
-    files = {**SMALL, "template.yaml": HEAD.replace("Echo", "ByHand")}
-    with Project(files, "--emulator", emulator.url, "--listen", address) as project:
-        assert execute(project, create_machine(project, "by-hand", Resource=arn)) == "ByHand"
-        assert "emulator cannot" not in project.host.read_log(), project.host.read_log()
-    assert emulator.client("lambda").get_function_configuration(FunctionName="ByHand")["Environment"]["Variables"] == variables
-
-
 def with_flow(function: str, machine: str) -> dict[str, str]:
     flow = "{Type: AWS::Serverless::StateMachine, Properties: {DefinitionUri: flow.yaml, DefinitionSubstitutions: {Function: !GetAtt Echo.Arn}}}"
     return {**FILES, "template.yaml": f"{HEAD}  {machine}: {flow}\n".replace("Echo", function)}
 
 
-def test_the_script_for_release_0_3_creates_its_own_proxy_and_state_machine(emulator: Emulator) -> None:
-    with Project(with_flow("Scripted", "Script"), "--emulator", emulator.url) as project:
-        states = client(project.host.url, "stepfunctions")
-        states.create_state_machine(name="other", roleArn=ROLE, definition='{"StartAt": "A", "States": {"A": {"Type": "Succeed"}}}')
-        assert execute(project, MACHINE + "other") == {}
-        variables = {"MINISTACK_LAMBDA_PROXY_URL": f"{project.host.url}/2015-03-31/functions/Scripted/invocations"}
-        arn = create_function(emulator.url, "Scripted", Environment={"Variables": variables})
-        assert execute(project, MACHINE + "Script") == "Scripted"
-        for _ in range(2):  # the same request may be repeated
-            assert create_machine(project, "Script", Resource=arn, ResultPath="$.name") == MACHINE + "Script"
-        project.wait("a client has replaced the template's state machine Script")
-        assert execute(project, MACHINE + "Script") == {"name": "Scripted"}
-        assert len(states.list_executions(stateMachineArn=MACHINE + "Script")["executions"]) == 2
-        assert error_of(lambda: create_machine(project, "Script", Resource=arn)) == "StateMachineAlreadyExists"
-        assert "emulator cannot" not in project.host.read_log(), project.host.read_log()
-
-
-def test_a_client_replaces_a_template_s_state_machine_by_one_of_another_type(emulator: Emulator) -> None:
-    definition = '{"StartAt": "A", "States": {"A": {"Type": "Succeed"}}}'
-    with Project(with_flow("Typed", "Retyped"), "--emulator", emulator.url) as project:
-        states = client(project.host.url, "stepfunctions")
-        wrong = '{"QueryLanguage": "JSONata", "StartAt": "A", "States": {"A": {"Type": "Succeed", "Output": "{% ( %}"}}}'
-        assert error_of(lambda: states.create_state_machine(name="Retyped", roleArn=ROLE, definition=wrong, type="EXPRESS")) == "InvalidDefinition"
-        assert execute(project, MACHINE + "Retyped") == "Typed"
-        states.create_state_machine(name="Retyped", roleArn=ROLE, definition=definition, type="EXPRESS")
-        machine = states.describe_state_machine(stateMachineArn=MACHINE + "Retyped")
-        assert (machine["type"], machine["definition"]) == ("EXPRESS", definition)
+def test_a_client_cannot_create_a_template_s_state_machine_again(emulator: Emulator) -> None:
+    with Project(with_flow("Templated", "Taken"), "--emulator", emulator.url) as project:
+        assert execute(project, MACHINE + "Taken") == "Templated"
+        error = error_of(lambda: create_machine(project, "Taken", Resource=FUNCTION + "Templated", ResultPath="$.name"))
+        assert error == "StateMachineAlreadyExists", error
+        assert execute(project, MACHINE + "Taken") == "Templated"
 
 
 def test_each_way_to_reach_a_function_creates_its_proxy(emulator: Emulator) -> None:
@@ -496,7 +464,7 @@ def test_triggers_in_moto_cause_a_warning(emulator: Emulator) -> None:
         assert not emulator.client("lambda").list_functions()["Functions"]
 
 
-def test_functions_find_what_they_stored_with_the_key_of_release_0_3(emulator: Emulator) -> None:
+def test_functions_find_what_was_stored_with_another_key(emulator: Emulator) -> None:
     boto3.client("ssm", endpoint_url=emulator.url, region_name="us-east-1", aws_access_key_id="lambdainvoke", aws_secret_access_key="5e" * 20,
                  aws_session_token="lambdainvoke").put_parameter(Name="old", Type="String", Value="stored")
     app = "import boto3\ndef handler(event, context):\n    return boto3.client('ssm').get_parameter(Name='old')['Parameter']['Value']\n"
@@ -507,9 +475,7 @@ def test_functions_find_what_they_stored_with_the_key_of_release_0_3(emulator: E
 def main() -> None:
     if not os.path.exists(MINISTACK) or subprocess.run([sys.executable, "-c", "import flask_cors"], check=False).returncode:
         skip("ministack or moto's server is missing: make all-deps")
-    with_ministack = [test_a_log_group_is_deleted_in_the_emulator_too, test_a_proxy_that_was_made_for_release_0_3_stays,
-                      test_the_script_for_release_0_3_creates_its_own_proxy_and_state_machine,
-                      test_a_client_replaces_a_template_s_state_machine_by_one_of_another_type,
+    with_ministack = [test_a_log_group_is_deleted_in_the_emulator_too, test_a_client_cannot_create_a_template_s_state_machine_again,
                       test_each_way_to_reach_a_function_creates_its_proxy, test_two_templates_cannot_share_the_name_of_a_state_machine,
                       test_a_template, test_triggers_of_api_calls_fire, test_proxies_follow_the_api_and_spare_other_functions,
                       test_the_route_has_the_rules_of_invoke, test_what_cannot_work_in_ministack_causes_a_warning,
@@ -517,7 +483,7 @@ def main() -> None:
     for kind, tests in (Ministack, with_ministack), (Moto, [test_triggers_in_moto_cause_a_warning]):
         emulator = kind()
         try:
-            for test in *tests, test_functions_find_what_they_stored_with_the_key_of_release_0_3:
+            for test in *tests, test_functions_find_what_was_stored_with_another_key:
                 test(emulator)
         finally:
             emulator.end()
