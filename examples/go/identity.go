@@ -47,7 +47,7 @@ func (e *Engine) adoptIdentity(path string) error {
 		return nil
 	}
 	e.identity.notes = append(e.identity.notes, fmt.Sprintf("The engine has moved to the region %s and the account %s for the CDK stacks. "+
-		"To keep the defaults, as release 0.6 did, use NewWithConfig(t, Config{Region: %q}).", region, account, defaultRegion))
+		"To keep the defaults, use NewWithConfig(t, Config{Region: %q}).", region, account, defaultRegion))
 	e.identity.hasMoved = true
 	e.config.Region, e.config.Account = region, account
 	e.native.close()

@@ -286,7 +286,7 @@ test('a wrong name lists the valid ones', async () => {
   await assert.rejects(engine.load(shop, { parameters: { Stag: 'a' } }), /Stag\b.*Stage/)
   await assert.rejects(
     engine.load(shop, { parameter: {} }),
-    /load takes { parameters, handlers, env }, not parameter. It also takes { .*strict }/
+    /load takes { parameters, handlers, env, .*strict }, not parameter$/
   )
   await assert.rejects(engine.load(join(shop, 'nothing.yaml')), /nothing.yaml/)
   const app = await engine.load(shop)

@@ -134,8 +134,7 @@ test('an option that is unknown or of another kind is named', async () => {
     [() => engine.function('orders', echo).onQueue('inbox'), /^the queue is what engine.queue\(\) gives, not 'inbox'$/],
     [() => engine.function('orders', echo).onQueue(queue, { batch: 1.5 }), /^batch is a whole number/],
     [() => new Engine({ copyPackages: ['@aws-sdk/client-s3'] }), /^copyPackages is an array of names of packages/],
-    [() => new Engine({ copypackages: [] }), /^Engine takes { realTime, start, copyPackages }, not copypackages$/],
-    [() => new Engine({ realtime: true }), /^Engine takes { realTime, start }, not realtime$/]
+    [() => new Engine({ realtime: true }), /^Engine takes { realTime, start, copyPackages }, not realtime$/]
   ])
     assert.throws(call, error => error instanceof TypeError && said.test(error.message), String(said))
   await assert.rejects(engine.advance({ hour: 1 }), /^TypeError: advance takes .* hours, .* not hour$/)

@@ -149,12 +149,8 @@ function need(what, { text, is }, value) {
   if (!is(value)) throw new TypeError(`${what} is ${text}, not ${inspect(value, { depth: 0 })}`)
 }
 
-// Tests of earlier releases match the first sentence for load, so its later options have a sentence of their own. For Engine, they
-// match the whole message, which therefore names copyPackages only for an option that looks like it.
 function refusal(call, wrong) {
-  const names = Object.keys(OPTIONS[call]).filter(name => name !== 'copyPackages' || /cop|pack/i.test(wrong))
-  const later = call === 'load' ? `. It also takes { ${names.splice(3).join(', ')} }` : ''
-  return new TypeError(`${call} takes { ${names.join(', ')} }, not ${wrong}${later}`)
+  return new TypeError(`${call} takes { ${Object.keys(OPTIONS[call]).join(', ')} }, not ${wrong}`)
 }
 
 function checked(call, options) {

@@ -21,7 +21,7 @@ function moveEngine(engine, chosen, cdk) {
   engine._hasMoved = true
   engine._notes.push(
     `The engine has moved to the region ${engine.region} and the account ${engine.account} for the CDK stacks. ` +
-      `To keep the defaults, as release 0.6 did, use load(path, { region: '${before}' }).`
+      `To keep the defaults, use load(path, { region: '${before}' }).`
   )
 }
 

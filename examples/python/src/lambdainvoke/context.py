@@ -22,17 +22,8 @@ def _describe(title: str, value: object, names: Iterable[str]) -> str:
     return f"{title}([{','.join(f'{name}={getattr(value, name)}' for name in names)}])"
 
 
-class _LenientClient(dict[str, Any]):
-    """client_context.client. Its members are attributes, as on AWS, and keys, as in release 0.2."""
-
-    def __getattr__(self, name: str) -> Any:
-        if name in _CLIENT:
-            return self.get(name)
-        raise AttributeError(name)
-
-
 class _Members:
-    """The members of a JSON object, as a strict handler gets them: only the known ones, and without a __dict__."""
+    """The members of a JSON object, as a handler gets them on AWS: only the known ones, and without a __dict__."""
 
     __slots__: tuple[str, ...] = ()
 
@@ -90,7 +81,7 @@ class Context:
             self.client_context = ClientContext(custom=given.get("custom"), env=given.get("env"), client=client)
             return
         if isinstance(client, dict):
-            given["client"] = _LenientClient(client)
+            given["client"] = Client(**{name: client.get(name) for name in _CLIENT})
         self.client_context = SimpleNamespace(**{"custom": None, "client": None, "env": None, **given})
 
     def __repr__(self) -> str:

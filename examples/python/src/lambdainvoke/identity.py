@@ -56,7 +56,7 @@ def _move(core: Core, named: _Named) -> None:
         moto.redirect(moto.DEFAULT_ACCOUNT, account, core.cleanups)
     core.history.pin_note(
         f"The engine has moved to the region {region} and the account {account} for the CDK stacks. To keep the defaults, "
-        f'as release 0.6 did, use @pytest.mark.lambda_engine(region="{old_region}") or Engine(region="{old_region}").',
+        f'use @pytest.mark.lambda_engine(region="{old_region}") or Engine(region="{old_region}").',
         core.cleanups,
     )
 
