@@ -520,7 +520,7 @@ void lii_mapping(li_template *t, lii_resource *r, const lii_node *at, const lii_
         return;
     }
     input = lii_call_add(t, r, at, "CreateEventSourceMapping");
-    /* Release 0.4 skips the mapping of another stack's function, and such a project must still start. */
+    /* This template cannot correct another stack's function, so a mapping that does not fit it is only skipped. */
     last_call(t)->out.is_optional = !target->function;
     lii_tree_put_text(&t->tree, input, "FunctionName", qualified_target_name(t, target));
     for (each = properties->first; each; each = each->next)

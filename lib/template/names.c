@@ -127,8 +127,8 @@ const char *lii_topic_rule_name(li_template *t, const char *id)
     return name;
 }
 
-/* S3 and DynamoDB refuse a short name. It stays unless the caller asks, because released programs send their events
- * to such a bucket, and moto accepts such a table. */
+/* S3 and DynamoDB refuse a short name. It stays unless the caller asks, because tests name such a bucket in their
+ * events, and moto accepts such a table. */
 static const char *lengthen(li_template *t, const lii_resource *r, const char *name)
 {
     enum { NAME_LEN_MIN = 3 };

@@ -165,7 +165,7 @@ def _find_without_compose(top: Path) -> list[Path]:
 
 
 def _choose_in(path: Path, options: Options) -> list[str]:
-    """A project that is the only choice apart from Compose files wins, because release 0.6 ran it."""
+    """A project that is the only choice apart from Compose files wins, and a message names the other command."""
     nearest = _find_nearest(path)
     composed = [str(file) for file in nearest if file.name in COMPOSE_FILES]
     if composed and len(others := _find_without_compose(path)) == 1:

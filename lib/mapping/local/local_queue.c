@@ -143,15 +143,15 @@ static void give_items(local_fetch *f, li_item *items, size_t n, const li_local_
     }
 }
 
-/* Messages that are visible again at once would be received in a loop, so they are hidden for a second at least. A FIFO queue
- * keeps any timeout above 0, as in 0.2. A batch that may be held beyond the timeout gets a longer one (ESM-82). */
+/* Messages that are visible again at once would be received in a loop, so they are hidden for a second at least.
+ * A batch that may be held beyond the timeout gets a longer one (ESM-82). */
 static uint64_t hide_ms(const local_source *s, uint64_t hold_ms)
 {
     uint64_t ms = li_local_queue_get_visibility_timeout_ms(s->queue);
 
     if (hold_ms > ms)
         return hold_ms + LONGER_MS;
-    return ms > (s->is_fifo ? 0 : SHORTEST_HIDE_MS) ? ms : SHORTEST_HIDE_MS;
+    return ms > SHORTEST_HIDE_MS ? ms : SHORTEST_HIDE_MS;
 }
 
 static void report_expired(const local_source *s, const li_source_lane *lane)

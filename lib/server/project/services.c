@@ -66,7 +66,7 @@ li_status services_call(project *proj, const char *service, const char *operatio
             operation, url);
         return LI_E_CONFLICT;
     }
-    /* a forwarding function of release 0.2, which does not run on the main loop */
+    /* Only the migration of template/apply/upgrade.c sends messages, and it does not run on the main loop. */
     if (strcmp(operation, "SendMessage") == 0)
         return send_call(proj, service, operation, input, output, err);
     if (emulator_is_down(proj, url))

@@ -72,7 +72,7 @@ static void read_module(source_search *s)
         *dot = '/';
 }
 
-/* Release 0.4 runs a JavaScript file of --code from its folder, so the handler's own file still does that, unless
+/* If --code names the handler's own JavaScript file, that runs from its folder and needs no esbuild, unless
  * --from-source is given. Returns 0 if --code names no entry. */
 static int find_given_entry(const source_search *s, const char *given, char entry[PATH_MAX])
 {

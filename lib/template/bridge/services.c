@@ -260,7 +260,7 @@ static li_status skip_output(void *self, const char *data, size_t len)
     return LI_OK;
 }
 
-/* moto accepts a short name, and released tests may use it there. */
+/* moto accepts a short name, and tests may use it there. */
 int lii_bridge_refuses_short_tables(lii_bridge *b)
 {
     const li_writer writer = { skip_output, NULL };

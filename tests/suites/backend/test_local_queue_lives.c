@@ -5,7 +5,7 @@
 
 #include "support/place.h"
 
-enum { QUEUE_AND_STORE, STORE_ALONE, STORE_OF_0_1 };
+enum { QUEUE_AND_STORE, STORE_ALONE, STORE_WITHOUT_SUBMIT };
 
 typedef struct lives {
     li_clock *clock;
@@ -65,7 +65,7 @@ static void begin_life(int n)
     file.io = &w.io;
     ck_assert_msg(li_sqlite_open(&file, w.with == STORE_ALONE ? NULL : &o.queue, &o.store, &err) == LI_OK, "%s",
                   err.text);
-    if (w.with == STORE_OF_0_1) {
+    if (w.with == STORE_WITHOUT_SUBMIT) {
         w.store_ops = *o.store.ops;
         w.store_ops.size = offsetof(li_store_ops, submit);
         o.store.ops = &w.store_ops;
@@ -540,11 +540,11 @@ START_TEST(test_rel_7_records_are_kept_while_threads_write_and_read_them)
 }
 END_TEST
 
-START_TEST(test_a_store_of_0_1_has_settings_and_no_messages)
+START_TEST(test_a_store_without_submit_has_settings_and_no_messages)
 {
     li_local_queue *queue;
 
-    begin_anew(STORE_OF_0_1, 0);
+    begin_anew(STORE_WITHOUT_SUBMIT, 0);
     submit(1);
     run(1);
     ck_assert_str_ne(receive("done", 1, NULL), "");
@@ -582,7 +582,7 @@ Suite *suite_local_queue_lives(void)
     tcase_add_test(tcase, test_records_of_many_events_are_written_together);
     tcase_add_loop_test(tcase, test_records_are_kept_by_a_store_without_its_queue, 0, 2);
     tcase_add_test(tcase, test_rel_7_records_are_kept_while_threads_write_and_read_them);
-    tcase_add_test(tcase, test_a_store_of_0_1_has_settings_and_no_messages);
+    tcase_add_test(tcase, test_a_store_without_submit_has_settings_and_no_messages);
     suite_add_tcase(suite, tcase);
     return suite;
 }
