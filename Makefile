@@ -139,14 +139,14 @@ include lib/parts.mk
 PARTS_INSTALLED := $(PARTS_MADE)
 PARTS_A := $(patsubst %,$(O)/liblambdainvoke-%.a,$(PARTS_INSTALLED))
 PARTS_SO := $(call part_so,$(PARTS_INSTALLED))
-PC_NAMES := lambdainvoke.pc $(patsubst %,lambdainvoke-%.pc,$(PARTS_INSTALLED) $(MERGED))
+PC_NAMES := lambdainvoke.pc $(patsubst %,lambdainvoke-%.pc,$(PARTS_INSTALLED))
 # All of it, each part before what it uses: static, and shared.
 reverse = $(if $(1),$(call reverse,$(wordlist 2,$(words $(1)),$(1))) $(firstword $(1)))
 ALL_A := $(call reverse,$(PARTS_A)) $(CORE_A) $(call pkg,libs,$(foreach p,$(PARTS_MADE),$(call part_packages,$(p)))) $(CJSON_LIBS) -lm
 ALL_SO := $(call reverse,$(PARTS_SO)) $(CORE_SO)
 
 .PHONY: all libs left-out run
-libs: $(CORE_A) $(CORE_SO) $(PARTS_A) $(PARTS_SO) $(STUBS) $(MERGED_LINKS) $(patsubst %,$(O)/%,$(PC_NAMES))
+libs: $(CORE_A) $(CORE_SO) $(PARTS_A) $(PARTS_SO) $(patsubst %,$(O)/%,$(PC_NAMES))
 
 # Objects are made again when a tool or a flag changes, libraries when a file comes or goes.
 FLAGS_NOW = $(COMPILE) $(COMPILE_CXX) with $(PARTS_MADE) $(HAVE_CODE)
@@ -183,11 +183,10 @@ $(O)/lib%.so:
 # From one folder to another, both of an installation: its prefix can be moved.
 way = $(shell realpath -m --relative-to='$(1)' '$(2)')
 
-PC_LIBS = -L$${libdir} -l$*
 $(O)/%.pc: lambdainvoke.pc.in include/lambdainvoke/types.h FORCE
 	@mkdir -p $(@D); sed -e 's|@UP@|$(call way,$(LIBDIR)/pkgconfig,$(PREFIX))|' -e 's|@LIBDIR@|$(patsubst $(PREFIX)/%,$${prefix}/%,$(LIBDIR))|' \
 	    -e 's|@INCLUDEDIR@|$(patsubst $(PREFIX)/%,$${prefix}/%,$(INCLUDEDIR))|' \
-	    -e 's|@VERSION@|$(VERSION)|' -e 's|@NAME@|$*|' -e 's|@LIBS@|$(PC_LIBS)|' -e 's|@DESCRIPTION@|$(ABOUT)|' \
+	    -e 's|@VERSION@|$(VERSION)|' -e 's|@NAME@|$*|' -e 's|@DESCRIPTION@|$(ABOUT)|' \
 	    -e 's|@REQUIRES@|$(REQUIRES)|' -e 's|@REQUIRES_PRIVATE@|$(PACKAGES)|' lambdainvoke.pc.in | \
 	    sed '/^[A-Za-z.]*: *$$/d' > $@.$$$$; \
 	cmp -s $@.$$$$ $@ && rm $@.$$$$ || mv $@.$$$$ $@
@@ -256,7 +255,7 @@ ifneq ($(filter install uninstall,$(MAKECMDGOALS)),)
 $(foreach name,D_INCLUDE D_LIB D_BIN D_MAN D_GUIDE D_UNIT,$(if $(word 2,$($(name))),\
     $(error The installation path must not contain a space, but is '$($(name))'. Use a symbolic link as PREFIX or DESTDIR)))
 endif
-INSTALLED_SO := $(CORE_SO) $(PARTS_SO) $(call part_so,$(MERGED))
+INSTALLED_SO := $(CORE_SO) $(PARTS_SO)
 SO_NAMES := $(foreach l,$(notdir $(INSTALLED_SO)),$(l) $(l).$(SOVERSION) $(l).$(VERSION))
 # A page's functions are the names of its NAME section; each gets a link to the page.
 man_links = sed -n '/^.Sh NAME/,/^.Sh LIBRARY/s/^\.Nm \(li_[a-z0-9_]*\).*/\1/p' $(1)
@@ -266,7 +265,6 @@ install: libs cmake-files $(HOST) $(CLI) ## install under PREFIX (DESTDIR is put
 	@mkdir -p $(D_INCLUDE)/lambdainvoke/contract $(D_LIB)/pkgconfig $(D_LIB)/cmake/lambdainvoke $(D_BIN) $(D_MANS)
 	$(Q)for h in $(patsubst include/%,%,$(HEADERS)); do install -m 644 include/$$h $(D_INCLUDE)/$$h || exit 1; done
 	$(Q)install -m 644 $(CORE_A) $(PARTS_A) $(D_LIB)
-	$(Q)cp -P --remove-destination $(filter %.a,$(MERGED_LINKS)) $(D_LIB)
 	$(Q)for so in $(INSTALLED_SO); do install -m 755 $$so.$(VERSION) $(D_LIB) && \
 	    cp -P --remove-destination $$so $$so.$(SOVERSION) $(D_LIB) || exit 1; done
 	$(Q)install -m 644 $(patsubst %,$(O)/%,$(PC_NAMES)) $(D_LIB)/pkgconfig
@@ -284,7 +282,7 @@ install-core: ## build and install only the core library, which needs no depende
 	+@$(MAKE) --no-print-directory $(PARALLEL) install PARTS_INSTALLED= HOST= CLI=
 
 uninstall: ## remove what install put there
-	$(Q)rm -f $(patsubst include/%,$(D_INCLUDE)/%,$(HEADERS)) $(patsubst %,$(D_LIB)/%,$(notdir $(CORE_A) $(PARTS_A) $(MERGED_LINKS)) $(SO_NAMES)) \
+	$(Q)rm -f $(patsubst include/%,$(D_INCLUDE)/%,$(HEADERS)) $(patsubst %,$(D_LIB)/%,$(notdir $(CORE_A) $(PARTS_A)) $(SO_NAMES)) \
 	    $(patsubst %,$(D_LIB)/pkgconfig/%,$(PC_NAMES)) $(patsubst $(O)/%,$(D_LIB)/cmake/lambdainvoke/%,$(CMAKE_FILES)) $(D_BIN)/lambdainvoked $(D_BIN)/lambdainvoke $(D_BIN)/lambdainvoke-dev \
 	    $(patsubst %,%/lambdainvoked.service,$(D_UNIT)) $(patsubst man/guide/%,$(D_GUIDE)/%,$(GUIDE_FILES)) $(EXAMPLE_FILES:examples/%=$(D_EXAMPLES)/%)
 	$(Q)for page in $(MAN); do s=$${page##*.}; rm -f $(D_MAN)/man$$s/$${page##*/}; \

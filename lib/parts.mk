@@ -1,16 +1,11 @@
 # parts.mk - what the libraries are made of. All code that needs only libc is in the core; a part is an optional library that exists
-# because of a third-party dependency. examples/single-file/amalgamate.py reads CORE_SRC, LOW_SRC, MERGED and the table too.
+# because of a third-party dependency. examples/single-file/amalgamate.py reads CORE_SRC, LOW_SRC and the table too.
 
 # The core, liblambdainvoke, exports what lib/symbols.txt lists.
 sources_in = $(sort $(wildcard $(foreach d,$(1),lib/$(d)/*.c lib/$(d)/*/*.c)))
 CORE_SRC := $(call sources_in,base json iam schedule match backend engine trigger service samples mapping durable explore wiring kit control executor connector/access connector/mq) lib/open.c lib/jobs.c
 # The core does not export its utilities, so each shared part and each program links the ones that it uses (low.a).
 LOW_SRC := $(call sources_in,base json iam connector/access connector/mq)
-
-# Releases 0.1 and 0.2 had these libraries, whose code is now in the core. NAME.so.0 is a stub for programs that were linked with it: it
-# has the released symbol versions and depends on the core. (A symbolic link would not do, because ldconfig leaves it out of its cache.)
-# NAME.so and NAME.a are symbolic links to the core, because a linker does not look for symbols in the dependencies of a stub.
-MERGED := match services samples sources durable executor
 
 # The parts. A row makes liblambdainvoke-NAME of a folder and the symbols.txt in it.
 #   uses    parts that it builds on, which stand above it
@@ -67,20 +62,3 @@ $(O)/lambdainvoke-$(1).pc: private REQUIRES := $(foreach u,$(call part_uses,$(1)
 $(O)/lambdainvoke-$(1).pc: private PACKAGES := $(call part_packages,$(1))
 endef
 $(foreach p,$(PARTS_MADE),$(eval $(call part,$(p),$(call part_so,$(call part_uses,$(p))) $(CORE_SO))))
-
-# ---- the stubs and links for the merged libraries
-
-STUBS := $(patsubst %,$(O)/liblambdainvoke-%.so.$(SOVERSION),$(MERGED))
-MERGED_LINKS := $(foreach m,$(MERGED),$(O)/liblambdainvoke-$(m).so $(O)/liblambdainvoke-$(m).a)
-
-$(O)/stub.map:
-	$(Q)mkdir -p $(@D) && printf 'li_%s { };\n' 0.1 0.2 > $@
-$(STUBS): %.$(SOVERSION): $(O)/stub.map $(CORE_SO)
-	$(call say,LD,$@)
-	$(Q)$(LINK) -shared $(RPATH) -Wl,-soname,$(@F) -Wl,--version-script,$< -o $*.$(VERSION) -Wl,--no-as-needed $(CORE_SO) && \
-	    ln -sf $(notdir $*).$(VERSION) $@
-$(MERGED_LINKS): $(CORE_A) $(CORE_SO)
-	$(Q)ln -sf liblambdainvoke$(suffix $@) $@
-$(patsubst %,$(O)/lambdainvoke-%.pc,$(MERGED)): private ABOUT := A former part of liblambdainvoke that is now in the core
-$(patsubst %,$(O)/lambdainvoke-%.pc,$(MERGED)): private REQUIRES := lambdainvoke = $(VERSION)
-$(patsubst %,$(O)/lambdainvoke-%.pc,$(MERGED)): private PC_LIBS :=

@@ -425,7 +425,7 @@ def libraries(root: Path) -> list[tuple[str, list[str], list[str], list[str], li
         folders, files = re.findall(rf"^{variable} := \$\(call sources_in,(.*)\)(.*)", text, re.M)[0]
         return sources([f"lib/{folder}" for folder in folders.split()]) + files.split()
 
-    found = [("core", [], [], [], listed("CORE_SRC"))] + [(name, [], [], [], []) for name in re.findall(r"^MERGED := (.*)", text, re.M)[0].split()]
+    found = [("core", [], [], [], listed("CORE_SRC"))]
     for row in re.findall(r"^define PARTS_TABLE\n(.*?)^endef", text, re.M | re.S)[0].replace("$(MONGOC)", "libmongoc-1.0").splitlines():
         name, folder, uses, needs, may = (cell.split() for cell in row.split("|")[:5])
         found.append((name[0], uses, needs + may, listed("LOW_SRC"), sources(folder)))
@@ -466,11 +466,7 @@ def main():
         if part == "core":
             write_source(root, folder / "lambdainvoke.c", "the core", lowest, files, said)
             continue
-        path = folder / f"lambdainvoke-{part}.c"
-        if files:
-            write_source(root, path, f"the part `{part}`", lowest, files, said)
-        else:   # ISO C forbids a file without a declaration
-            save(path, f'/* {path.name} - kept for builds that list it. Its code is in lambdainvoke.c. */\n#include "lambdainvoke.h"\n')
+        write_source(root, folder / f"lambdainvoke-{part}.c", f"the part `{part}`", lowest, files, said)
         cmake.append(f'lambdainvoke_part({part} "{";".join(uses)}" "{";".join(packages)}")')
         meson.append(f"  {[part, uses, packages]},")
     write_build(here / "CMakeLists.txt.in", folder / "CMakeLists.txt", {"VERSION": version, "PARTS": "\n".join(cmake)})

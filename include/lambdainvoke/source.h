@@ -171,7 +171,7 @@ typedef struct li_source_data {
     uint32_t reserved;
 } li_source_data;
 
-/* Who reads filters: li_pattern_filter_ops() of liblambdainvoke-match. Threads: any; one a filter. */
+/* Who reads filters: li_pattern_filter_ops() of pattern.h. Threads: any; one a filter. */
 typedef struct li_filter_ops {
     size_t size;
     uint32_t version; /* 1 */

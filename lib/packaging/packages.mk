@@ -26,7 +26,7 @@ cmake_row = lambdainvoke_part($(1) "$(subst $(space),;,$(call part_uses,$(1)))" 
 .PHONY: cmake-files
 cmake-files:
 	@mkdir -p $(O); for file in $(notdir $(CMAKE_FILES)); do sed -e 's|@VERSION@|$(VERSION)|' -e 's|@INCLUDE@|$(call way,$(LIBDIR)/cmake/lambdainvoke,$(INCLUDEDIR))|' \
-	    -e 's|@PARTS@|$(foreach p,$(MERGED) $(PARTS_INSTALLED),$(call cmake_row,$(p))\n)|' lib/packaging/$$file.in > $(O)/$$file || exit 1; done
+	    -e 's|@PARTS@|$(foreach p,$(PARTS_INSTALLED),$(call cmake_row,$(p))\n)|' lib/packaging/$$file.in > $(O)/$$file || exit 1; done
 
 # ---- Python: the package's folder with the library's source in it, as its source archive has it
 

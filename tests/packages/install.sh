@@ -17,15 +17,15 @@ quiet env LD_LIBRARY_PATH="$tmp/core/lib" "$tmp/minimal"
 quiet "${MAKE:-make}" -s MAKEFLAGS= BUILD="$BUILD" PREFIX="$tmp/a" install
 mv "$tmp/a" "$tmp/b"
 [ -f "$tmp/b/share/doc/lambdainvoke/examples/backends/check.c" ] || fail 'the examples are not installed'
-part=match
+part=template
 [ ! -e "$tmp/b/lib/liblambdainvoke-sqlite.so" ] || part=sqlite
 cat >"$tmp/app.c" <<EOT
-#include <lambdainvoke/$( [ $part = sqlite ] && echo sqlite || echo pattern ).h>
+#include <lambdainvoke/$( [ $part = sqlite ] && echo sqlite || echo template ).h>
 #include <stdio.h>
 
 int main(void)
 {
-    puts($( [ $part = sqlite ] && echo 'li_part_sqlite() ? li_version() : ""' || echo 'li_pattern_filter_ops() ? li_version() : ""' ));
+    puts($( [ $part = sqlite ] && echo 'li_part_sqlite() ? li_version() : ""' || echo 'li_template_options_init(&(li_template_options){ 0 }, sizeof(li_template_options)) == LI_OK ? li_version() : ""' ));
     return 0;
 }
 EOT

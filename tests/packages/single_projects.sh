@@ -52,7 +52,7 @@ include(FetchContent)
 FetchContent_Declare(lambdainvoke GIT_REPOSITORY file://$repository GIT_TAG $(git -C "$repository" rev-parse HEAD) SOURCE_SUBDIR examples/single-file)
 FetchContent_MakeAvailable(lambdainvoke)
 add_executable(app app.c)
-target_link_libraries(app lambdainvoke::match)
+target_link_libraries(app lambdainvoke::lambdainvoke)
 EOT
     { env -u MAKEFLAGS cmake -S "$tmp/fetch" -B "$tmp/fetch/build" && env -u MAKEFLAGS cmake --build "$tmp/fetch/build" -j 2; } >"$tmp/log" 2>&1 || { cat "$tmp/log"; exit 1; }
     [ "$("$tmp/fetch/build/app")" = "$VERSION 1" ] || fail 'the program of FetchContent'
@@ -82,11 +82,11 @@ source_filename = lambdainvoke-single-$VERSION.tar.gz
 source_hash = $(sha256sum <"$BUILD/lambdainvoke-single-$VERSION.tar.gz" | cut -d ' ' -f 1)
 
 [provide]
-dependency_names = lambdainvoke, lambdainvoke-match
+dependency_names = lambdainvoke
 EOT
     cat >"$tmp/meson/meson.build" <<'EOT'
 project('app', 'c', 'cpp', default_options: ['cpp_std=c++17'])
-executable('app', 'app.c', 'headers.cc', dependencies: dependency('lambdainvoke-match'))
+executable('app', 'app.c', 'headers.cc', dependencies: dependency('lambdainvoke'))
 EOT
     { meson setup "$tmp/meson/build" "$tmp/meson" && ninja -C "$tmp/meson/build"; } >"$tmp/log" 2>&1 || { cat "$tmp/log"; exit 1; }
     [ "$("$tmp/meson/build/app")" = "$VERSION 1" ] || fail 'the program of Meson'

@@ -70,10 +70,9 @@ def examples():
     class Kind(ctypes.Structure):
         _fields_ = [("size", ctypes.c_size_t), *((name, ctypes.c_char_p) for name in "name label principal retries options occurrence".split())]
 
-    core, services, engine, kinds = ctypes.CDLL(BUILD + "/liblambdainvoke.so"), ctypes.CDLL(BUILD + "/liblambdainvoke-services.so"), ctypes.c_void_p(), []
-    services.li_services_kinds.restype = ctypes.c_void_p
+    core, engine, kinds = ctypes.CDLL(BUILD + "/liblambdainvoke.so"), ctypes.c_void_p(), []
     assert core.li_engine_new(ctypes.byref(engine), None, None) == 0
-    assert core.li_trigger_kinds_add(engine, ctypes.c_void_p(services.li_services_kinds()), None) == 0
+    assert core.li_services_add(engine, None) == 0
     each = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.POINTER(Kind))(lambda _, kind: kinds.append((kind[0].name, kind[0].options, kind[0].occurrence)))
     core.li_trigger_kind_each(engine, each, None)
     return [{"kind": name.decode(), "name": "example", "options": json.loads(options), "occurrence": None if name == b"schedule" else json.loads(occurrence)}
