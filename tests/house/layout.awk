@@ -1,4 +1,4 @@
-# layout.awk - preprocessed public headers become rows of a release's layout.c. The headers write every struct as
+# layout.awk - lists the members and constants of the preprocessed public headers for layout.sh. The headers write every struct as
 # `typedef struct NAME { MEMBER; ... } NAME;` and every constant in an `enum { NAME = VALUE, ... };`.
 
 function constants(body,    part, n, i)
@@ -20,7 +20,8 @@ function members(name, body,    part, n, i)
         if (part[i] != "reserved")                       # it may get a meaning, and a name
             print "MEMBER(" name ", " part[i] ")"
     }
-    if (body !~ /^ *size_t size;/)                       # it cannot grow
+    # A struct can grow only if it begins with its size, and callers do not lay it out in arrays.
+    if (body !~ /^ *size_t size;/ || name ~ /^li_(event_request|local_message|source_lane)$/)
         print "SIZE(" name ")"
 }
 
