@@ -1,8 +1,8 @@
 #!/bin/sh
 # files.sh [COMMIT] - list the source files that the formatters and linters check; with COMMIT, only those that have changed since.
 #
-# These are the files that were written after release 0.1, whether they are committed or not. A file that was only moved does not
-# count (new_files.py). Status 77 means that the clone's history is too short to tell.
+# These are the files that were written after commit f471a69, whether they are committed or not. A file that was only moved does
+# not count (new_files.py). Status 77 means that the clone's history is too short to tell.
 set -eu
 cd "$(dirname "$0")/.."
 release=f471a694e3d45164b3d184edbf7d8eb4e3af6b37

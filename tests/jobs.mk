@@ -14,7 +14,7 @@ ifneq ($(words $(INTEGRATION_JOBS)),$(words $(INTEGRATION_SCRIPTS)))
 $(error two scripts in the folders of tests/integration have the same name; rename one)
 endif
 script_of = tests/$(if $(filter integration/%,$(1)),$(filter %/$(notdir $(1)),$(INTEGRATION_SCRIPTS)),$(1)).sh
-SCRIPT_JOBS := $(call scripts,house) $(call scripts,compat) $(INTEGRATION_JOBS) $(call scripts,packages)
+SCRIPT_JOBS := $(call scripts,house) $(INTEGRATION_JOBS) $(call scripts,packages)
 # Each folder of stored/ has a release's data. Release 0.1 had no PostgreSQL.
 STORED_RELEASES := $(patsubst tests/stored/%/,%,$(sort $(dir $(wildcard tests/stored/*/*.tar.gz))))
 STORED_FOLDER_JOBS := $(addprefix stored/,$(STORED_RELEASES))
@@ -28,7 +28,7 @@ page_jobs = $(addprefix guide/$(1),$(basename $(notdir $(2))))
 PROSE_PAGES := man/guide/concepts.md man/guide/when-things-go-wrong.md man/guide/*-reference.md
 PAGES := README.md $(filter-out $(shell grep -sL "^\\$$ " $(PROSE_PAGES)),$(sort $(wildcard man/guide/*.md)))
 # The last release's pages run as guide/released-NAME, and the pages with stored replay tokens as guide/token-NAME.
-FROZEN_GUIDE_JOBS := $(call page_jobs,released-,$(filter %.md,$(shell tar -tzf tests/compat/pages.tar.gz)))
+FROZEN_GUIDE_JOBS := $(call page_jobs,released-,$(filter %.md,$(shell tar -tzf tests/guides/released.tar.gz)))
 PAGES += $(sort $(wildcard tests/stored/*/token-*.md))
 GUIDE_JOBS := $(call page_jobs,,$(PAGES)) $(FROZEN_GUIDE_JOBS)
 LEFT_OUT_JOBS := $(if $(LEFT_OUT),$(addprefix left-out/,$(shell seq $(words $(LEFT_OUT)))))
@@ -48,7 +48,7 @@ GROUP_integration := $(filter-out $(GROUP_servers) $(GROUP_outside) $(SMOKE_JOB)
 GROUP_quick := $(filter-out $(GROUP_servers) $(GROUP_packages) $(GROUP_outside) $(GROUP_integration),$(SCRIPT_JOBS) $(STORED_FOLDER_JOBS) $(SUITE_JOBS) $(PROGRAM_JOBS) $(LEFT_OUT_JOBS)) brokers/ledger_rules drill/drill_rules
 # These quick jobs check the project and not a user's build, so `make check` runs them only if T names them. Under a sanitizer, it runs the exhaustive ones.
 EXHAUSTIVE_JOBS := program/% suite/sqlite_wiring suite/timeout_orders
-PROJECT_JOBS := $(filter house/% compat/% stored/% suite/contract_model $(if $(SAN),,$(EXHAUSTIVE_JOBS)),$(GROUP_quick))
+PROJECT_JOBS := $(filter house/% stored/% suite/contract_model $(if $(SAN),,$(EXHAUSTIVE_JOBS)),$(GROUP_quick))
 GROUP_all := $(GROUP_packages) $(GUIDE_JOBS) $(GROUP_servers) $(GROUP_integration) $(GROUP_quick)
 # The quick suites, the programs and the suites of PostgreSQL and Kafka again, under AddressSanitizer and UBSan. As jobs of this make, they can
 # share a pool with the others.

@@ -1,5 +1,5 @@
 """run.py PAGE [released] - does what a Markdown page says, as its reader would, and compares the output. tests/README.md describes the
-notation. With `released`, the page comes from the last release's archive in tests/compat, and is run with today's product.
+notation. With `released`, the page comes from released.tar.gz, which has the last release's pages, and is run with today's product.
 
 The page runs in an empty folder, with an installed copy of the project on its paths. It has a network namespace of its own, so it can
 use the ports that readers use, and it reaches nothing but loopback.
@@ -44,7 +44,7 @@ def find_needs(text):
 def read_page():
     """The text to follow."""
     if IS_RELEASED:
-        with tarfile.open(Path(__file__).parent.parent / "compat/pages.tar.gz") as archive:
+        with tarfile.open(Path(__file__).with_name("released.tar.gz")) as archive:
             return archive.extractfile(PAGE).read().decode()
     text = Path(PAGE).read_text()
     for need in filter(PRODUCT.search, find_needs(text)):

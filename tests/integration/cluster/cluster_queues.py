@@ -192,7 +192,7 @@ def messages_in_flight_outlive_their_server(db):
 
 
 def messages_of_release_0_2_are_adopted(db):
-    """The rows are those that a server of 0.2 writes. They stay its own while it runs. Then the queues are exported and imported."""
+    """Messages in the rows of release 0.2 are migrated once their owner has ended. Then the queues are exported and imported."""
     def tool(*arguments, text=None):
         return subprocess.run([os.path.join(BUILD, "lambdainvoke"), "queue", *arguments], input=text, check=True, capture_output=True, text=True).stdout
 
