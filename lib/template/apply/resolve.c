@@ -5,6 +5,7 @@
 
 #include <lambdainvoke/wiring.h>
 
+#include "base/slice.h"
 #include "template/apply/reference.h"
 #include "template/reader.h"
 
