@@ -16,8 +16,8 @@ static int use_of(const lii_route *route)
     if (lii_starts_with(li_z(route->path), LII_S("/_")))
         is_settings = lii_word_place(admin_settings, ' ', lii_slice(route->operation, LI_Z)) >= 0;
     else
-        is_settings = lii_starts_with(li_z(route->path), LII_S("/20")) && !lii_starts_with(li_z(route->operation), LII_S("Invoke")) &&
-                      !strstr(route->operation, "Durable");
+        is_settings = lii_starts_with(li_z(route->path), LII_S("/20")) &&
+                      !lii_starts_with(li_z(route->operation), LII_S("Invoke")) && !strstr(route->operation, "Durable");
     if (!is_settings)
         return strstr(route->path, "/functions/{}") ? LII_USES_FUNCTION : LII_USES_NOTHING;
     if (strcmp(route->method, "GET") == 0 && lii_starts_with(li_z(route->path), LII_S("/_")))

@@ -48,7 +48,8 @@ static int is_destination(li_slice target)
 
     if (target.len > LII_ON_FAILURE_MOST || memchr(target.ptr, '\0', target.len))
         return 0;
-    return !is_fifo && !lii_starts_with(target, LII_S("arn:aws:lambda:")) && !lii_starts_with(target, LII_S("arn:aws:events:"));
+    return !is_fifo && !lii_starts_with(target, LII_S("arn:aws:lambda:")) &&
+           !lii_starts_with(target, LII_S("arn:aws:events:"));
 }
 
 li_status lii_mapping_check_spec(li_engine *engine, const li_mapping_spec *s, li_error *err)

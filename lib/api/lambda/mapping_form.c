@@ -120,7 +120,8 @@ static int check_arns(lii_request *request, const cJSON *body)
     const char *target = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(on_failure, "Destination"));
     const char *key = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(body, "KMSKeyArn"));
 
-    if (target && target[0] && !lii_starts_with(li_z(target), LII_S("arn:")) && !lii_starts_with(li_z(target), LII_S("kafka://")))
+    if (target && target[0] && !lii_starts_with(li_z(target), LII_S("arn:")) &&
+        !lii_starts_with(li_z(target), LII_S("kafka://")))
         return lii_reply_invalid(
             request, "The Destination of OnFailure must be the ARN of a standard queue, a topic or a bucket, or "
                      "kafka://TOPIC.");

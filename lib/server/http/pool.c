@@ -30,7 +30,8 @@ typedef struct pool {
 
 static int is_invocation(const request *r)
 {
-    if (lii_starts_with(li_z(r->target), LII_S("/_aws/execute-api/")) || lii_starts_with(li_z(r->target), LII_S("/_aws/lambda-url/")))
+    if (lii_starts_with(li_z(r->target), LII_S("/_aws/execute-api/")) ||
+        lii_starts_with(li_z(r->target), LII_S("/_aws/lambda-url/")))
         return 1;
     return lii_starts_with(li_z(r->target), LII_S("/20")) && strstr(r->target, "invocations");
 }
@@ -156,7 +157,8 @@ static int kind_of(const request *r)
     }
     type = MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "Content-Type");
     if (MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, "X-Amz-Target") ||
-        (type && lii_starts_with(li_z(type), LII_S("application/x-www-form-urlencoded")) && !lii_starts_with(li_z(r->target), LII_S("/_aws/"))))
+        (type && lii_starts_with(li_z(type), LII_S("application/x-www-form-urlencoded")) &&
+         !lii_starts_with(li_z(r->target), LII_S("/_aws/"))))
         return POOL_SERVICES;
     return POOL_INVOCATIONS;
 }

@@ -57,11 +57,11 @@
 #include "storage/postgres/message_sql.h"
 
 enum {
-    LII_PG_SCHEMA = 7,      /* the current version of the schema */
-    LII_PG_OLDEST = 7,      /* the lowest version of the hosts that may share these tables */
+    LII_PG_SCHEMA = 7,       /* the current version of the schema */
+    LII_PG_OLDEST = 7,       /* the lowest version of the hosts that may share these tables */
     LII_PG_HAS_MESSAGES = 3, /* the first version with tables for the messages of local queues */
-    LII_PG_HOST_SHIFT = 40, /* the host's number begins at this bit of a lease */
-    LII_PG_BATCH = 4096,    /* the limit for events, and for changes, in one transaction */
+    LII_PG_HOST_SHIFT = 40,  /* the host's number begins at this bit of a lease */
+    LII_PG_BATCH = 4096,     /* the limit for events, and for changes, in one transaction */
     LII_PG_BATCH_BYTES = 8 << 20,
     LII_PG_ANSWER_MS = 15000,   /* the default timeout for a response */
     LII_PG_PATIENCE_MS = 10000, /* a commit is retried for so long before its callers get an error */
@@ -369,9 +369,9 @@ struct lii_pg {
         atomic_ullong dead_rows;
         atomic_ullong snapshot_s;
     } told;
-    int version; /* of the tables at open; only an export goes on if it is below LII_PG_SCHEMA */
+    int version;                /* of the tables at open; only an export goes on if it is below LII_PG_SCHEMA */
     int has_powerless_triggers; /* their functions belong to a role that may not write the tables */
-    uint64_t owner;        /* our row in the table `batch` at open; it owns the rows that this host keeps in memory */
+    uint64_t owner; /* our row in the table `batch` at open; it owns the rows that this host keeps in memory */
 
     struct {                   /* clock.c; changed under lock */
         atomic_llong ahead_ms; /* the host's clock minus the database's */
