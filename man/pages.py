@@ -392,14 +392,6 @@ SERVER_FUNCTIONS = """
     trigger_event_check trigger_kind_each trigger_kind_form trigger_preview uri_redact vtl_check
 """
 
-# Functions that keep working, but that new programs do not need, and what to do instead.
-SUPERSEDED = [
-    ("mapping_kinds_add sources_kinds", "Every engine has all kinds of mappings, so remove the calls of:"),
-    ("trigger_kinds_add services_kinds", "Call li_services_add instead of:"),
-    ("local_fifo_new local_fifo_get local_fifo_send local_fifo_put local_fifo_peek local_fifo_each local_fifo_count local_fifo_get_delay_ms "
-     "local_fifo_get_visibility_timeout_ms", "Use lambdainvoke-local_queue(3), with the option is_fifo, instead of:"),
-]
-
 
 def prefixed(names: str) -> list[str]:
     return ["li_" + name for name in names.split()]
@@ -425,19 +417,15 @@ def page_list(rows: list[tuple[str, str, str]], headers: dict[str, "Header"], li
 
 
 def sorted_functions(headers: dict[str, "Header"]) -> list[str]:
-    """The three sections that name every function once."""
-    superseded = {name for names, _ in SUPERSEDED for name in prefixed(names)}
+    """The two sections that name every function once."""
     for_servers = set(prefixed(SERVER_FUNCTIONS))
     application_topics = [topic for row in FOR_APPLICATIONS for topic in row[2].split()]
     unplaced = set(headers) - set(application_topics) - {topic for row in FOR_SERVERS for topic in row[2].split()}
-    unknown = (superseded | for_servers) - {name for topic in application_topics for name in headers[topic].names()}
+    unknown = for_servers - {name for topic in application_topics for name in headers[topic].names()}
     if unplaced or unknown:
         sys.exit("man/pages.py: correct the lists of lambdainvoke(3) for %s" % ", ".join(sorted(unplaced | unknown)))
-    marked = {name for header in headers.values() for group in header.groups if "Superseded:" in " ".join(group.lines) for name in group.functions()}
-    if marked != superseded:
-        sys.exit('man/pages.py: SUPERSEDED and the comments that say "Superseded:" differ in %s' % ", ".join(sorted(marked ^ superseded)))
     lines = [".Sh FUNCTIONS FOR APPLICATIONS", *fill("Most programs need about twenty of these, which the guide embedding-c.md lists.")]
-    lines += page_list(FOR_APPLICATIONS, headers, superseded | for_servers)
+    lines += page_list(FOR_APPLICATIONS, headers, for_servers)
     lines += [".Sh FUNCTIONS FOR SERVERS AND BINDINGS"]
     lines += fill("These serve lambdainvoked, the packages for other languages, and your own backends. In addition, each struct that has an "
                   "INIT macro has a function whose name ends in _init, for languages that cannot use macros.")
@@ -447,10 +435,7 @@ def sorted_functions(headers: dict[str, "Header"]) -> list[str]:
         names = [name for name in headers[topic].names() if name in for_servers]
         if names:
             lines += [".It Xr lambdainvoke-%s 3" % topic, *function_list(names)]
-    lines += [".El", ".Sh SUPERSEDED FUNCTIONS", *fill("These keep working, but new programs do not need them.")]
-    for old_names, advice in SUPERSEDED:
-        lines += [".Pp", *fill(advice), *function_list(prefixed(old_names))]
-    return lines
+    return lines + [".El"]
 
 
 def map_page(headers):

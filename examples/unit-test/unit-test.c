@@ -105,7 +105,7 @@ START_TEST(test_three_failures_leave_a_record_of_the_order)
     service.fails = 3;
     ck_assert_int_eq(after(3 * LI_MINUTE_NS).state, LI_EVENT_DELIVERED);
     message.size = sizeof message;
-    ck_assert_int_eq(li_local_queue_peek(failed_orders, 0, &message), LI_OK);
+    ck_assert_uint_eq(li_local_queue_receive(failed_orders, 0, 1, &message), 1);
     ck_assert_uint_lt(message.body_len, sizeof record);
     memcpy(record, message.body, message.body_len);
     record[message.body_len] = '\0';

@@ -25,7 +25,7 @@ extern "C" {
 typedef struct li_local_queue_options {
     size_t size;
     li_slice name;                   /* 1..80 of [a-zA-Z0-9_-], followed by ".fifo" for a FIFO queue; required */
-    uint64_t visibility_timeout_ms;  /* default 30000 */
+    uint64_t visibility_timeout_ms;  /* up to 43200000, which is 12 hours (default: 30000) */
     uint64_t max_messages;           /* send beyond: LI_E_FULL; default 1000000 */
     uint64_t max_message_bytes;      /* default 1048576 */
     uint64_t max_receive_count;      /* 0: no redrive. Beyond it, a FIFO queue without a dead-letter queue deletes a message */
@@ -62,16 +62,8 @@ LI_API li_status li_local_queue_remove(li_engine *engine, li_local_queue *queue)
  * Errors: LI_E_FORKED. Threads: any. */
 LI_API li_status li_local_queue_describe(li_local_queue *queue, void (*each)(void *user, const li_local_queue_options *options), void *user);
 
-/* Look up a standard queue. Errors: LI_E_NOT_FOUND. Threads: any. */
-LI_API li_status li_local_queue_get(li_engine *engine, const char *name, size_t name_len, li_local_queue **queue);
-
 /* Look up a standard or FIFO queue. Errors: LI_E_NOT_FOUND. Threads: any. */
 LI_API li_status li_local_queue_find(li_engine *engine, const char *name, size_t name_len, li_local_queue **queue);
-
-/* Call each() with every standard queue of the engine, in order of name. Threads: any; each() must not call the engine's
- * local-queue functions. */
-LI_API void li_local_queue_each(li_engine *engine, void (*each)(void *user, li_local_queue *queue, const char *name),
-                                void *user);
 
 /* Call each() with every standard and FIFO queue, in order of name. each() may call the engine. Threads: any. */
 LI_API void li_local_queue_list(li_engine *engine, void (*each)(void *user, li_local_queue *queue, const char *name),
@@ -171,12 +163,8 @@ LI_API li_status li_local_queue_move(li_local_queue *from, li_local_queue *to, i
 LI_API li_status li_local_queue_delete(li_local_queue *queue, const li_id *receipt);
 LI_API li_status li_local_queue_change_visibility(li_local_queue *queue, const li_id *receipt, uint64_t timeout_ms);
 
-/* Look at message number index (0 is the oldest; hidden ones included) without receiving it.
- * Errors: LI_E_NOT_FOUND no so many. Threads: any, but the pointers live only until somebody deletes it. */
-LI_API li_status li_local_queue_peek(li_local_queue *queue, size_t index, li_local_message *message);
-
-/* Call each() with up to max messages, oldest first and hidden ones included, without receiving them. Unlike li_local_queue_peek, this
- * is safe while other threads delete messages. The queue is locked meanwhile, so each() must not call the queue or its engine.
+/* Call each() with up to max messages, oldest first and hidden ones included, without receiving them.
+ * The queue is locked meanwhile, so each() must not call the queue or its engine.
  * A message is valid only during its call. Errors: LI_E_FORKED. Threads: any. */
 LI_API li_status li_local_queue_peek_each(li_local_queue *queue, size_t max, void (*each)(void *user, const li_local_message *message),
                                           void *user);

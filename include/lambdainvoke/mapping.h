@@ -55,11 +55,6 @@ LI_API li_status li_mapping_spec_init(li_mapping_spec *spec, size_t size);
  * Threads: any. Spec: ESM-1, 5, 8..11, 50, 55, 70..78, 220..228. */
 LI_API li_status li_mapping_create(li_engine *engine, const li_mapping_spec *spec, li_mapping **mapping, li_error *err);
 
-/* Superseded: remove the call. It does nothing, because every engine polls streams, Kafka topics and FIFO queues without a setup call.
- * Errors: LI_E_INVALID an argument is NULL. Threads: any. */
-typedef struct li_mapping_kinds li_mapping_kinds;
-LI_API li_status li_mapping_kinds_add(li_engine *engine, const li_mapping_kinds *kinds, li_error *err);
-
 /* Stop polling and forget the mapping and its positions; a batch in flight finishes and is settled. Errors: LI_E_NOT_FOUND; what
  * the store says: the mapping stays. Threads: any, also inside a handler. */
 LI_API li_status li_mapping_remove(li_engine *engine, const char *uuid, size_t uuid_len, li_error *err);

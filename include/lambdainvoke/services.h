@@ -15,9 +15,6 @@ extern "C" {
  * Errors: LI_E_INVALID engine is NULL; LI_E_NOMEM; errors of the store, from which stored triggers are loaded. Threads: any. */
 LI_API li_status li_services_add(li_engine *engine, li_error *err);
 
-/* Superseded: call li_services_add instead of passing this to li_trigger_kinds_add. Static. Threads: any; pure. */
-LI_API const li_trigger_kinds *li_services_kinds(void);
-
 /* Sends the request of a direct integration to an AWS service, such as "sqs". request has the method, target, headers and body, is not
  * signed, and is borrowed for the call. After LI_OK, call done exactly once with state and the service's status, headers and body, from any
  * thread. Header names must end in NUL. Status 501 means that the service is not available, and reaches the client unchanged. */

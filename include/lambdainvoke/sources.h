@@ -1,5 +1,5 @@
-/* sources.h - use in-process Kinesis streams, DynamoDB streams, Kafka topics and FIFO queues as event sources, and find
- * the sources of mappings.
+/* sources.h - use in-process Kinesis streams, DynamoDB streams and Kafka topics as event sources, and find the sources
+ * of mappings.
  *
  * li_mapping_create creates a mapping of a stream, with ordering, retries, limits, partial batch responses and an
  * on-failure destination.
@@ -20,9 +20,6 @@
 #ifdef __cplusplus
 extern "C" {
 #endif
-
-/* Superseded: remove the call of li_mapping_kinds_add, whose argument this is. Static. Threads: any; pure. */
-LI_API const li_mapping_kinds *li_sources_kinds(void);
 
 /* Set or get the annotations of a mapping, in which the API stores its tags. They are JSON of up to 64 KiB, and are
  * deleted with the mapping. write is called once, before the function returns.
@@ -270,84 +267,6 @@ LI_API li_status li_local_log_assign(li_local_stream *log, uint32_t partition);
 /* Get the lowest committed offset of a partition among its mappings, which is that of the first unfinished record.
  * Errors: LI_E_NOT_FOUND nothing has been committed, or the partition does not exist. Threads: any. */
 LI_API li_status li_local_log_get_committed(li_local_stream *log, uint32_t partition, uint64_t *offset);
-
-/* ---- local FIFO queues. A li_local_fifo is a local queue with the option is_fifo, which local_queue.h describes, and
- * it is stored as other local queues are. li_local_queue_find returns the same queue for the functions of that header,
- * which can also receive, delete and purge. Its ARN is arn:PARTITION:sqs:REGION:ACCOUNT:NAME. */
-typedef struct li_local_fifo li_local_fifo;
-
-typedef struct li_local_fifo_options {
-    size_t size;
-    li_slice name;                  /* up to 80 of [a-zA-Z0-9_-], followed by ".fifo"; required */
-    uint64_t visibility_timeout_ms; /* default 30000; at least the timeout of the functions that read it */
-    uint64_t max_messages;          /* a send beyond this fails with LI_E_FULL (default: 100000) */
-    uint64_t max_receive_count;     /* maxReceiveCount of the redrive policy; 0: no limit */
-    /* the name of another local FIFO queue; without one, messages beyond max_receive_count are deleted */
-    li_slice dead_letter_queue;
-    uint64_t delay_ms; /* DelaySeconds in milliseconds, up to 900000 */
-} li_local_fifo_options;
-#define LI_LOCAL_FIFO_OPTIONS_INIT { sizeof(li_local_fifo_options), { NULL, 0 }, 30000u, 100000u, 0u, { NULL, 0 }, 0u }
-LI_API li_status li_local_fifo_options_init(li_local_fifo_options *options, size_t size);
-
-/* Create a FIFO queue, which the engine owns. A stored queue of that name gets the options.
- * Superseded: call li_local_queue_new with the option is_fifo instead.
- *   queue  out, may be NULL
- * Errors: LI_E_CONFLICT the name is taken (*queue is the queue that has it); LI_E_VALIDATION name or range;
- *         LI_E_NOT_FOUND dead-letter queue; LI_E_FULL limits.local_queues; LI_E_NOMEM; the errors of the store.
- *         Threads: any. */
-LI_API li_status li_local_fifo_new(li_engine *engine, const li_local_fifo_options *options, li_local_fifo **queue,
-                                   li_error *err);
-
-/* Look up a FIFO queue. Superseded: call li_local_queue_find instead.
- * Errors: LI_E_NOT_FOUND. Threads: any. */
-LI_API li_status li_local_fifo_get(li_engine *engine, const char *name, size_t name_len, li_local_fifo **queue);
-
-/* Send a message. Superseded: call li_local_queue_send_message instead.
- *   group      1..128 bytes: messages of a group keep their order
- *   duplicate  deduplication ID, up to 128 bytes: another message with the same ID within 5 minutes is accepted but not
- *              delivered; (NULL, 0): none
- * Errors: LI_E_VALIDATION group or duplicate; LI_E_TOO_LARGE over 1 MiB; LI_E_FULL the queue has reached max_messages
- *         or limits.local_queue_bytes; LI_E_NOMEM; the errors of the store. Threads: any. */
-LI_API li_status li_local_fifo_send(li_local_fifo *queue, const char *group, size_t group_len, const char *duplicate,
-                                    size_t duplicate_len, const char *body, size_t body_len);
-
-/* Look at message number index, where 0 is the oldest and messages in flight count too. The pointers are valid until it
- * is deleted. Superseded: call li_local_queue_peek instead.
- * Errors: LI_E_NOT_FOUND there are fewer messages. Threads: any, while nobody deletes it. */
-typedef struct li_local_fifo_message {
-    size_t size;
-    li_id id;
-    li_slice group, body;
-    uint64_t sent_ms, receive_count;
-    int32_t is_out; /* 1: it is in flight */
-    uint32_t reserved;
-    li_slice duplicate;
-    const li_record_attribute *attributes; /* MessageAttributes */
-    size_t n_attributes;                   /* up to 10 */
-} li_local_fifo_message;
-LI_API li_status li_local_fifo_peek(li_local_fifo *queue, size_t index, li_local_fifo_message *message);
-
-/* Send a message as li_local_fifo_send does, with the members group, body, duplicate and attributes. The others are not
- * read. Superseded: call li_local_queue_send_message instead.
- *   id  out, may be NULL: the message ID; a duplicate gets an ID that no message has
- * Errors: as li_local_fifo_send; LI_E_VALIDATION more than 10 attributes, too. Threads: any. */
-LI_API li_status li_local_fifo_put(li_local_fifo *queue, const li_local_fifo_message *message, li_id *id);
-
-/* List all FIFO queues, newest first, and return their number. each may call the engine.
- * Superseded: call li_local_queue_list instead, which lists standard queues too. Threads: any. */
-LI_API size_t li_local_fifo_each(li_engine *engine, void (*each)(void *user, li_local_fifo *queue, const char *name),
-                                 void *user);
-
-/* The number of messages, including those in flight. Superseded: call li_local_queue_count instead.
- * Threads: any. */
-LI_API uint64_t li_local_fifo_count(li_local_fifo *queue);
-
-/* The queue's delay. Superseded: call li_local_queue_get_delay_ms instead. Threads: any. */
-LI_API uint64_t li_local_fifo_get_delay_ms(const li_local_fifo *queue);
-
-/* The queue's visibility timeout. Superseded: call li_local_queue_get_visibility_timeout_ms instead.
- * Threads: any. */
-LI_API uint64_t li_local_fifo_get_visibility_timeout_ms(const li_local_fifo *queue);
 
 #ifdef __cplusplus
 }

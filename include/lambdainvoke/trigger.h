@@ -298,12 +298,6 @@ typedef void (*li_trigger_kind_seen)(void *user, const li_trigger_kind_info *inf
 /* All kinds of an engine, in the order of their names. Threads: any. Spec: TRG-22. */
 LI_API void li_trigger_kind_each(li_engine *engine, li_trigger_kind_seen each, void *user);
 
-/* Superseded: call li_services_add instead, which is the same as li_trigger_kinds_add(engine, li_services_kinds(), err). Stored
- * triggers of these kinds are there from then on. A second time does nothing.
- * Errors: LI_E_NOMEM. Threads: any. */
-typedef struct li_trigger_kinds li_trigger_kinds;
-LI_API li_status li_trigger_kinds_add(li_engine *engine, const li_trigger_kinds *kinds, li_error *err);
-
 /* Called with a document. */
 typedef void (*li_form_write)(void *user, const char *data, size_t len);
 

@@ -3,6 +3,7 @@
 #include <lambdainvoke/history.h>
 #include <lambdainvoke/testing.h>
 
+#include "backend/queue/local_queue.h"
 #include "base/log.h"
 #include "base/os.h"
 #include "base/utf8.h"
@@ -250,23 +251,35 @@ int64_t li_test_count_messages(li_engine *test, const char *queue, li_error *err
     return status == LI_OK ? (int64_t)li_local_queue_count(found.queue) : status;
 }
 
+typedef struct body_copy {
+    lii_buf *text;
+    int is_found;
+} body_copy;
+
+static void copy_body(void *user, const li_local_message *message)
+{
+    body_copy *copy = user;
+
+    lii_buf_clear(copy->text);
+    lii_buf_add(copy->text, message->body, message->body_len);
+    copy->is_found = 1;
+}
+
 const char *li_test_get_message(li_engine *test, const char *queue, size_t index, li_error *err)
 {
-    li_local_message message = { .size = sizeof message };
     li_resource found = LI_RESOURCE_INIT;
-    lii_buf *text;
+    body_copy copy = { NULL, 0 };
 
     if (find_in_test(test, LI_RESOURCE_QUEUE, queue, &found, err) != LI_OK)
         return NULL;
-    if (li_local_queue_peek(found.queue, index, &message) != LI_OK) {
+    copy.text = &lii_kit_of(test, NULL)->text;
+    lii_local_queue_peek_from(found.queue, index, 1, copy_body, &copy);
+    if (!copy.is_found) {
         lii_error(err, LI_E_NOT_FOUND, LI_DETAIL_NONE, queue, "the queue %s has no message with the index %zu", queue,
                   index);
         return NULL;
     }
-    text = &lii_kit_of(test, NULL)->text;
-    lii_buf_clear(text);
-    lii_buf_add(text, message.body, message.body_len);
-    return end_text(text, err);
+    return end_text(copy.text, err);
 }
 
 typedef struct log_reader {

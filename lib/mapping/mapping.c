@@ -516,19 +516,3 @@ size_t li_mapping_each(li_engine *engine, void (*each)(void *user, const li_mapp
     lii_free(r->allocator, list);
     return n;
 }
-
-/* ---- released functions that have nothing left to do: every engine polls all sources */
-
-const li_mapping_kinds *li_sources_kinds(void)
-{
-    static const char unused;
-
-    return (const void *)&unused;
-}
-
-li_status li_mapping_kinds_add(li_engine *engine, const li_mapping_kinds *kinds, li_error *err)
-{
-    if (!engine || !kinds)
-        return lii_is_null(err, engine ? "kinds" : "engine");
-    return lii_engine_check_fork(engine, err);
-}

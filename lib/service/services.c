@@ -113,16 +113,11 @@ static li_status resolve(li_engine *engine, const char *target, li_destination *
     return lii_topic_exists(engine, lii_slice(target, LI_Z)) ? LI_OK : LI_E_NOT_FOUND;
 }
 
-static const li_trigger_kinds kinds = { sizeof rows / sizeof *rows, rows, lii_role_allows, resolve };
-
-const li_trigger_kinds *li_services_kinds(void)
-{
-    return &kinds;
-}
+static const lii_trigger_kinds kinds = { sizeof rows / sizeof *rows, rows, lii_role_allows, resolve };
 
 li_status li_services_add(li_engine *engine, li_error *err)
 {
-    li_status status = li_trigger_kinds_add(engine, &kinds, err);
+    li_status status = lii_trigger_kinds_add(engine, &kinds, err);
 
     return status == LI_OK && li_settings_is_shared(engine) ? lii_settings_watch(engine, "topic", lii_topic_follow, engine, err) : status;
 }

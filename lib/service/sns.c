@@ -466,7 +466,7 @@ static int explores_duplicate(li_trigger *t)
 
     if (!lii_engine_explores(t->engine) || !lii_target_is_of(t, "sqs") || lii_arn_parse(target.ptr, target.len, &arn) != 0)
         return 0;
-    if (li_local_queue_get(t->engine, arn.resource.ptr, arn.resource.len, &queue) != LI_OK || !lii_local_queue_has_listener(queue))
+    if (li_local_queue_find(t->engine, arn.resource.ptr, arn.resource.len, &queue) != LI_OK || !lii_local_queue_has_listener(queue))
         return 0;
     snprintf(name, sizeof name, "%.*s", (int)arn.resource.len, arn.resource.ptr);
     return !lii_is_fifo_arn(target) && lii_explore_delivery(t->engine, name, "a notification", LII_EXPLORE_TOPIC_DUPLICATE | LII_EXPLORE_EXTRA);

@@ -25,7 +25,7 @@ static int by_name(const void *a, const void *b)
 }
 
 /* All kinds in the order of their names; the table is replaced whole, and old ones stay for those who look at them. */
-static li_status add_locked(lii_triggers *r, const li_trigger_kinds *kinds, li_error *err)
+static li_status add_locked(lii_triggers *r, const lii_trigger_kinds *kinds, li_error *err)
 {
     size_t n = r->locked.n_kinds + kinds->n, i;
     lii_kind_table *table;
@@ -46,13 +46,13 @@ static li_status add_locked(lii_triggers *r, const li_trigger_kinds *kinds, li_e
     return LI_OK;
 }
 
-li_status li_trigger_kinds_add(li_engine *engine, const li_trigger_kinds *kinds, li_error *err)
+li_status lii_trigger_kinds_add(li_engine *engine, const lii_trigger_kinds *kinds, li_error *err)
 {
     lii_triggers *r;
     li_status status;
 
-    if (!engine || !kinds)
-        return lii_is_null(err, "engine or kinds");
+    if (!engine)
+        return lii_is_null(err, "engine");
     status = lii_engine_check_fork(engine, err);
     if (status != LI_OK)
         return status;

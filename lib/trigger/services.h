@@ -9,12 +9,14 @@
 #include "trigger/firing.h"
 #include "trigger/trigger.h"
 
-/* The argument of li_trigger_kinds_add. */
-struct li_trigger_kinds {
+typedef struct lii_trigger_kinds {
     size_t n;
     const lii_trigger_kind *const *rows;
     int (*role_allows)(const li_trigger *t);   /* for services that invoke through a role, when policies are enforced */
     lii_resolver resolve;                      /* for services whose resources can be destinations; may be NULL */
-};
+} lii_trigger_kinds;
+
+/* Enables these kinds, and loads the stored triggers that have them. A second call with the same list has no effect. */
+li_status lii_trigger_kinds_add(li_engine *engine, const lii_trigger_kinds *kinds, li_error *err);
 
 #endif

@@ -63,23 +63,28 @@ static void on_line(void *user, const li_journal_line *line)
         add(NOTE_QUARANTINED, &line->id, 0, 0, 0);
 }
 
+static void note_letter(void *user, const li_local_message *m)
+{
+    li_id id;
+
+    (void)user;
+    if (li_id_parse(m->attributes[0].value.ptr, LI_Z, &id) == 0)
+        add(NOTE_LETTER, &id, 0, 0, 0);
+}
+
 /* A function whose events all end as dead letters, at once. */
 static li_status add_broken(li_engine *engine, li_error *err)
 {
     li_local_queue_options letters = LI_LOCAL_QUEUE_OPTIONS_INIT;
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_event_config config = LI_EVENT_CONFIG_INIT;
-    li_local_message m = { .size = sizeof m };
     li_local_queue *queue;
     li_status status;
-    size_t i;
-    li_id id;
 
     letters.name = li_z("letters");
     status = li_local_queue_new(engine, &letters, &queue, err);
-    for (i = 0; status == LI_OK && getenv("LETTERS") && li_local_queue_peek(queue, i, &m) == LI_OK; i++)
-        if (li_id_parse(m.attributes[0].value.ptr, LI_Z, &id) == 0)
-            add(NOTE_LETTER, &id, 0, 0, 0);
+    if (status == LI_OK && getenv("LETTERS"))
+        status = li_local_queue_peek_each(queue, SIZE_MAX, note_letter, NULL);
     spec.name = li_z("broken");
     spec.handler = work;
     spec.run_on = LI_RUN_WORKER;

@@ -14,6 +14,8 @@
 #include <lambdainvoke/lambdainvoke.h>
 #include <lambdainvoke/sources.h>
 
+#include "../support/messages.h"
+
 enum { STEPS = 150, KEYS = 6, KINDS = 3, PARTITIONS = 3, STREAM = 0, LOG = 1, FIFO = 2 };
 
 typedef struct life {
@@ -21,7 +23,7 @@ typedef struct life {
     li_clock *clock;
     li_engine *engine;
     li_local_stream *stream, *log;
-    li_local_fifo *queue;
+    li_local_queue *queue;
     char uuids[KINDS][40];
     uint32_t batch_size[KINDS];
     uint32_t largest[KINDS]; /* of any time: a batch that runs ends as it began */
@@ -114,7 +116,7 @@ static void put(life *l)
         else if (kind == LOG)
             status = li_local_log_put(l->log, (uint32_t)key % PARTITIONS, name, LI_Z, data, len, NULL);
         else
-            status = li_local_fifo_send(l->queue, name, LI_Z, NULL, 0, data, len);
+            status = send_to_group(l->queue, name, LI_Z, NULL, 0, data, len);
         if (status != LI_OK)
             say(l, li_status_name(status), kind, key, l->put[kind][key]);
         l->put[kind][key]++;
@@ -200,7 +202,7 @@ static void begin(life *l)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_local_stream_options stream = LI_LOCAL_STREAM_OPTIONS_INIT;
-    li_local_fifo_options queue = LI_LOCAL_FIFO_OPTIONS_INIT;
+    li_local_queue_options queue = fifo_options();
     li_function_spec function = LI_FUNCTION_SPEC_INIT;
 
     function.name = li_z("work");
@@ -216,7 +218,7 @@ static void begin(life *l)
     if (li_engine_new(&l->engine, &options, NULL) != LI_OK ||
         li_function_register(l->engine, &function, NULL, NULL) != LI_OK ||
         li_local_stream_new(l->engine, &stream, &l->stream, NULL) != LI_OK ||
-        li_local_fifo_new(l->engine, &queue, &l->queue, NULL) != LI_OK)
+        li_local_queue_new(l->engine, &queue, &l->queue, NULL) != LI_OK)
         abort();
     stream.name = li_z("l");
     stream.n_shards = PARTITIONS;

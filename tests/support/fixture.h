@@ -11,6 +11,8 @@
 
 #include <lambdainvoke/lambdainvoke.h>
 
+#include "messages.h"
+
 #define ARN "arn:aws:lambda:us-east-1:000000000000:function:"
 #define QUEUE "arn:aws:sqs:us-east-1:000000000000:"
 
@@ -165,7 +167,7 @@ static inline const char *message(li_local_queue *queue, size_t index)
 
     memset(&m, 0, sizeof m);
     m.size = sizeof m;
-    ck_assert_msg(li_local_queue_peek(queue, index, &m) == LI_OK, "%s has no message %zu", li_local_queue_get_name(queue), index);
+    ck_assert_msg(peek_at(queue, index, &m) == LI_OK, "%s has no message %zu", li_local_queue_get_name(queue), index);
     ck_assert(m.body_len < sizeof text);
     memcpy(text, m.body, m.body_len);
     text[m.body_len] = '\0';
@@ -211,7 +213,7 @@ static inline const char *attribute(li_local_queue *queue, size_t index, const c
 
     memset(&m, 0, sizeof m);
     m.size = sizeof m;
-    ck_assert_int_eq(li_local_queue_peek(queue, index, &m), LI_OK);
+    ck_assert_int_eq(peek_at(queue, index, &m), LI_OK);
     for (i = 0; i < m.n_attributes; i++)
         if (text_is(m.attributes[i].name.ptr, m.attributes[i].name.len, name)) {
             snprintf(text, sizeof text, "%.*s", (int)m.attributes[i].value.len, m.attributes[i].value.ptr);

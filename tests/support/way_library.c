@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/private.h"
+#include "messages.h"
 #include "stage.h"
 
 /* The codes of the library on the wire, and the details that have one of their own. */
@@ -618,7 +619,7 @@ static li_local_queue *queue_of(const char *name)
 {
     li_local_queue *queue = NULL;
 
-    ck_assert_int_eq(li_local_queue_get(the_stage.engine, name, LI_Z, &queue), LI_OK);
+    ck_assert_int_eq(li_local_queue_find(the_stage.engine, name, LI_Z, &queue), LI_OK);
     return queue;
 }
 
@@ -638,7 +639,7 @@ static const char *message(const char *queue, size_t index)
     li_local_message m = { 0 };
 
     m.size = sizeof m;
-    ck_assert_int_eq(li_local_queue_peek(queue_of(queue), index, &m), LI_OK);
+    ck_assert_int_eq(peek_at(queue_of(queue), index, &m), LI_OK);
     snprintf(text, sizeof text, "%.*s", (int)m.body_len, m.body);
     return text;
 }

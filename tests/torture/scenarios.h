@@ -540,7 +540,7 @@ static void mappings(run *r)
     int i;
 
     queue(r, "orders");
-    TRY(r, li_local_queue_get(r->engine, "orders", LI_Z, &source));
+    TRY(r, li_local_queue_find(r->engine, "orders", LI_Z, &source));
     add(r, "echo", echo, NULL);
     spec.source_arn = li_z(QUEUE "orders");
     spec.function = li_z("echo");
@@ -585,9 +585,9 @@ static void map(run *r, const char *arn, int32_t position)
 static void ordered(run *r)
 {
     li_local_stream_options stream = LI_LOCAL_STREAM_OPTIONS_INIT;
-    li_local_fifo_options fifo = LI_LOCAL_FIFO_OPTIONS_INIT;
+    li_local_queue_options fifo = fifo_options();
     li_local_stream *orders = NULL, *clicks = NULL;
-    li_local_fifo *steps = NULL;
+    li_local_queue *steps = NULL;
     int i;
 
     memset(seen, 0, sizeof seen);
@@ -598,7 +598,7 @@ static void ordered(run *r)
     stream.n_shards = 2;
     TRY(r, li_local_log_new(r->engine, &stream, &clicks, NULL));
     fifo.name = li_z("steps.fifo");
-    TRY(r, li_local_fifo_new(r->engine, &fifo, &steps, NULL));
+    TRY(r, li_local_queue_new(r->engine, &fifo, &steps, NULL));
     if (r->why[0])
         return;
     map(r, li_local_stream_get_arn(orders), LI_POSITION_TRIM_HORIZON);
@@ -607,7 +607,7 @@ static void ordered(run *r)
     for (i = 0; i < 5; i++) {
         TRY(r, li_local_stream_put(orders, "k", 1, "x", 1, NULL));
         TRY(r, li_local_log_put(clicks, (uint32_t)i % 2, "k", 1, "x", 1, NULL));
-        TRY(r, li_local_fifo_send(steps, &"gh"[i % 2], 1, &"01234"[i], 1, "x", 1));
+        TRY(r, send_to_group(steps, &"gh"[i % 2], 1, &"01234"[i], 1, "x", 1));
     }
     TRY(r, li_local_stream_split(orders, 0));
     pass(r, 300);

@@ -383,7 +383,7 @@ static void map_one(weather *w, const char *name)
     li_local_queue *queue = NULL;
     char uuid[40];
 
-    li_local_queue_get(engine, "work", LI_Z, &queue);
+    li_local_queue_find(engine, "work", LI_Z, &queue);
     if (draw(w, 2)) {
         if (queue)
             li_local_queue_send(queue, "a message", LI_Z, NULL, 0, NULL);

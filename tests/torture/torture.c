@@ -191,7 +191,7 @@ static void look(run *r, char *text)
     li_function_each(r->engine, NULL, 0, 1000, put_function, &v);
     li_trigger_each(r->engine, NULL, 0, put_trigger, &v);
     li_mapping_each(r->engine, put_mapping, &v);
-    li_local_queue_each(r->engine, put_queue, &v);
+    li_local_queue_list(r->engine, put_queue, &v);
     li_event_count(r->engine, &c);
     put(&v, "events %llu = %llu + %llu + %llu + %llu + %llu\n", (unsigned long long)c.accepted, (unsigned long long)c.pending,
         (unsigned long long)c.leased, (unsigned long long)c.succeeded, (unsigned long long)c.delivered,
@@ -280,6 +280,7 @@ static li_status open_engine(run *r)
     return li_engine_new(&r->engine, &options, NULL);
 }
 
+#include "../support/messages.h"
 #include "scenarios.h"
 
 /* ---- running them */

@@ -36,8 +36,10 @@ static li_status out_of_range(li_error *err, const char *member, int max, uint64
                      (unsigned long long)value);
 }
 
-static li_status check_options(const li_local_queue_options *o, li_error *err)
+/* Releases up to 0.9 have stored FIFO queues with any visibility timeout. Such a queue opens, and keeps its timeout. */
+static li_status check_options(const lii_local_host *host, const li_local_queue_options *o, li_error *err)
 {
+    int may_keep_timeout = o->is_fifo && host->is_timeout_stored;
     li_slice name = lii_measured(o->name);
     const char *zero = o->max_messages == 0 ? "max_messages" : o->max_message_bytes == 0 ? "max_message_bytes" : NULL;
 
@@ -55,7 +57,7 @@ static li_status check_options(const li_local_queue_options *o, li_error *err)
         return out_of_range(err, "wait_ms", WAIT_MAX_MS, o->wait_ms);
     if (lii_measured(o->annotations).len > ANNOTATIONS_MAX)
         return out_of_range(err, "the size of annotations", ANNOTATIONS_MAX, lii_measured(o->annotations).len);
-    if (o->visibility_timeout_ms > VISIBILITY_MAX_MS && !o->is_fifo)         /* li_local_fifo_new was released without this limit */
+    if (o->visibility_timeout_ms > VISIBILITY_MAX_MS && !may_keep_timeout)
         return out_of_range(err, "visibility_timeout_ms", VISIBILITY_MAX_MS, o->visibility_timeout_ms);
     if (o->delay_ms > DELAY_MAX_MS)
         return out_of_range(err, "delay_ms", DELAY_MAX_MS, o->delay_ms);
@@ -67,7 +69,7 @@ li_status lii_local_queue_create(const lii_local_host *host, const li_local_queu
 {
     li_slice name = lii_measured(options->name), annotations = lii_measured(options->annotations);
     li_local_queue *q;
-    li_status status = check_options(options, err);
+    li_status status = check_options(host, options, err);
 
     if (status != LI_OK)
         return status;
@@ -320,23 +322,10 @@ static message *message_at_locked(li_local_queue *q, size_t index)
     return m;
 }
 
-static li_status peek_shared(li_local_queue *queue, size_t index, li_local_message *found, int32_t *is_in_flight)
-{
-    message *copy;
-    li_status status = lii_shared_peek(queue, index, 1, &copy);
-
-    if (!copy)
-        return status == LI_OK ? LI_E_NOT_FOUND : status;
-    *found = lii_local_shown(copy, lii_local_offset(queue));
-    *is_in_flight = copy->state == LII_LOCAL_IN_FLIGHT;
-    lii_shared_keep(queue, copy, 0);
-    return LI_OK;
-}
-
-static li_status peek_each_shared(li_local_queue *queue, size_t max, void (*each)(void *user, const li_local_message *message), void *user)
+static li_status peek_shared(li_local_queue *queue, size_t first, size_t max, void (*each)(void *user, const li_local_message *message), void *user)
 {
     message *copies, *m;
-    li_status status = lii_shared_peek(queue, 0, max, &copies);
+    li_status status = lii_shared_peek(queue, first, max, &copies);
 
     for (m = copies; m; m = m->written) {
         li_local_message shown = lii_local_shown(m, lii_local_offset(queue));
@@ -347,47 +336,18 @@ static li_status peek_each_shared(li_local_queue *queue, size_t max, void (*each
     return status;
 }
 
-li_status lii_local_queue_peek(li_local_queue *queue, size_t index, li_local_message *found, int32_t *is_in_flight)
-{
-    uint64_t now_ms = lii_local_now(queue);
-    const message *m;
-
-    if (*queue->host.mark == 0)
-        return LI_E_FORKED;
-    if (queue->host.cluster.ops)
-        return peek_shared(queue, index, found, is_in_flight);
-    lii_local_expire(queue, now_ms);
-    pthread_mutex_lock(&queue->lock);
-    m = message_at_locked(queue, index);
-    if (m) {
-        *found = lii_local_shown(m, lii_local_offset(queue));
-        memset(&found->receipt, 0, sizeof found->receipt);
-        *is_in_flight = m->state == LII_LOCAL_IN_FLIGHT && m->visible_ms > now_ms;
-    }
-    pthread_mutex_unlock(&queue->lock);
-    return m ? LI_OK : LI_E_NOT_FOUND;
-}
-
-li_status li_local_queue_peek(li_local_queue *queue, size_t index, li_local_message *message_out)
-{
-    li_local_message found;
-    int32_t is_in_flight;
-    li_status status = lii_local_queue_peek(queue, index, &found, &is_in_flight);
-
-    return status == LI_OK ? lii_options_write(message_out, &found, sizeof found) : status;
-}
-
-li_status li_local_queue_peek_each(li_local_queue *queue, size_t max, void (*each)(void *user, const li_local_message *message), void *user)
+li_status lii_local_queue_peek_from(li_local_queue *queue, size_t first, size_t max, void (*each)(void *user, const li_local_message *message),
+                                    void *user)
 {
     const message *m;
 
     if (*queue->host.mark == 0)
         return LI_E_FORKED;
     if (queue->host.cluster.ops)
-        return peek_each_shared(queue, max, each, user);
+        return peek_shared(queue, first, max, each, user);
     lii_local_expire(queue, lii_local_now(queue));
     pthread_mutex_lock(&queue->lock);
-    for (m = queue->locked.first; m && max > 0; m = m->next, max--) {
+    for (m = message_at_locked(queue, first); m && max > 0; m = m->next, max--) {
         li_local_message shown = lii_local_shown(m, lii_local_offset(queue));
 
         memset(&shown.receipt, 0, sizeof shown.receipt);
@@ -395,6 +355,11 @@ li_status li_local_queue_peek_each(li_local_queue *queue, size_t max, void (*eac
     }
     pthread_mutex_unlock(&queue->lock);
     return LI_OK;
+}
+
+li_status li_local_queue_peek_each(li_local_queue *queue, size_t max, void (*each)(void *user, const li_local_message *message), void *user)
+{
+    return lii_local_queue_peek_from(queue, 0, max, each, user);
 }
 
 void lii_local_queue_unlock(li_local_queue *queue)
@@ -588,9 +553,4 @@ int32_t li_local_queue_is_fifo(const li_local_queue *queue)
 int32_t li_local_queue_is_content_based(const li_local_queue *queue)
 {
     return queue->is_content_based;
-}
-
-uint64_t lii_local_queue_number(const li_local_queue *queue)
-{
-    return queue->host.number;
 }

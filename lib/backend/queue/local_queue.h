@@ -41,8 +41,8 @@ typedef struct lii_local_host {
     /* the same for messages beyond max_receive_count in a FIFO queue without a dead-letter queue */
     void (*exhausted)(void *owner, const char *name, uint64_t n);
     int32_t is_restored;                      /* 1: the queue is being read from the store */
+    int32_t is_timeout_stored;                /* 1: the queue already has this visibility timeout */
     const atomic_llong *max_bytes;            /* of all messages of one queue; NULL: no limit */
-    uint64_t number;                          /* how many queues the owner had before this one */
     char arn[160];                            /* what precedes the name in the queue's ARN */
 } lii_local_host;
 
@@ -51,7 +51,6 @@ li_status lii_local_queue_create(const lii_local_host *host, const li_local_queu
                                  li_local_queue *dead_letter, li_local_queue **queue, li_error *err);
 void lii_local_queue_destroy(li_local_queue *queue);
 int lii_local_is_fifo_name(li_slice name);
-uint64_t lii_local_queue_number(const li_local_queue *queue);
 int lii_local_queue_has_listener(li_local_queue *queue); /* such as a mapping */
 
 /* Give a queue the options of a newly created one of the same name, and destroy that one. A trial only checks. The caller serializes
@@ -121,7 +120,9 @@ void lii_shared_flush(li_local_queue *queue);
 
 /* The earliest time at which a receive can return a message, unless the listeners are called before; UINT64_MAX: never. */
 uint64_t lii_local_queue_next_ready_ms(li_local_queue *queue);
-li_status lii_local_queue_peek(li_local_queue *queue, size_t index, li_local_message *message, int32_t *is_in_flight);
+/* li_local_queue_peek_each, beginning at the message with the index `first`. */
+li_status lii_local_queue_peek_from(li_local_queue *queue, size_t first, size_t max, void (*each)(void *user, const li_local_message *message),
+                                    void *user);
 /* The value of a message's system attribute; {NULL, 0} if it has none of that name. */
 li_slice lii_local_system_attribute(const li_local_message *message, li_slice name);
 

@@ -164,7 +164,7 @@ size_t li_local_queue_receive(li_local_queue *queue, uint64_t visibility_timeout
     if (!queue->host.cluster.ops)
         return receive_own(queue, &loan, messages);
     if (receive_shared(queue, &loan, messages) == LI_OK)
-        lii_shared_keep(queue, loan.copies, 1);
+        lii_shared_keep(queue, loan.copies);
     return loan.n;
 }
 

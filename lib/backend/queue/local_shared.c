@@ -238,14 +238,13 @@ void lii_shared_free(li_local_queue *q, message *list)
 
 /* Another server may delete a message, so a copy that is not deleted here is freed when it becomes one too many. The
  * copies are in the queue's list of messages, but detached. */
-void lii_shared_keep(li_local_queue *q, message *list, int has_receipts)
+void lii_shared_keep(li_local_queue *q, message *list)
 {
     pthread_mutex_lock(&q->lock);
     for (; list; list = list->written) {
         lii_local_add_locked(q, list, NULL, list->sequence);
-        if (has_receipts)
-            list->has_receipt = lii_table_put(&q->locked.receipts, (const char *)list->shown.receipt.bytes,
-                                              sizeof(li_id), list, NULL) == LI_OK;
+        list->has_receipt = lii_table_put(&q->locked.receipts, (const char *)list->shown.receipt.bytes, sizeof(li_id),
+                                          list, NULL) == LI_OK;
     }
     while (q->locked.count > COPIES_MOST)
         lii_local_discard_locked(q, q->locked.first, NULL);

@@ -154,7 +154,7 @@ li_status lii_shared_send(li_local_queue *queue, li_local_send *send, li_destina
 li_status lii_shared_settle(li_local_queue *queue, int kind, const li_id *receipts, size_t n, uint64_t hide_ms, size_t *n_found);
 li_status lii_shared_receive(li_local_queue *queue, uint64_t timeout_ms, size_t max, int is_held, lii_local_message **copies);
 li_status lii_shared_peek(li_local_queue *queue, size_t skip, size_t max, lii_local_message **copies);
-void lii_shared_keep(li_local_queue *queue, lii_local_message *copies, int has_receipts);
+void lii_shared_keep(li_local_queue *queue, lii_local_message *copies);
 void lii_shared_free(li_local_queue *queue, lii_local_message *copies);
 lii_cluster_counts lii_shared_count(li_local_queue *queue);
 uint64_t lii_shared_next_ms(li_local_queue *queue, int is_waiting);

@@ -393,11 +393,6 @@ li_status li_local_queue_find(li_engine *engine, const char *name, size_t name_l
     return LI_OK;
 }
 
-li_status li_local_queue_get(li_engine *engine, const char *name, size_t name_len, li_local_queue **queue)
-{
-    return lii_local_is_fifo_name(lii_slice(name, name_len)) ? LI_E_NOT_FOUND : li_local_queue_find(engine, name, name_len, queue);
-}
-
 static void owner_dead_letter(void *owner, size_t n)
 {
     lii_explore_note_dead_letters(owner, n);
@@ -541,6 +536,16 @@ static li_status enter_locked(li_engine *engine, li_local_queue *made, int is_tr
     return status;
 }
 
+/* Whether the queue exists, and the options leave its visibility timeout unchanged. */
+static int has_same_timeout(li_engine *engine, const li_local_queue_options *o)
+{
+    li_local_queue *queue;
+
+    if (li_local_queue_find(engine, o->name.ptr, o->name.len, &queue) != LI_OK)
+        return 0;
+    return li_local_queue_get_visibility_timeout_ms(queue) == o->visibility_timeout_ms;
+}
+
 li_status li_local_queue_new(li_engine *engine, const li_local_queue_options *options, li_local_queue **queue, li_error *err)
 {
     li_local_queue_options o = LI_LOCAL_QUEUE_OPTIONS_INIT;
@@ -562,9 +567,7 @@ li_status li_local_queue_new(li_engine *engine, const li_local_queue_options *op
         return status;
     host = engine->letters;
     host.is_restored = !engine->is_open || lii_settings_is_applying(engine);
-    pthread_mutex_lock(&engine->lock);
-    host.number = engine->locked.targets.local_queues.count;
-    pthread_mutex_unlock(&engine->lock);
+    host.is_timeout_stored = host.is_restored || has_same_timeout(engine, &o);
     status = lii_local_queue_create(&host, &o, dead_letter, &made, err);
     if (status != LI_OK)
         return status;
@@ -615,7 +618,7 @@ static int by_name(const void *a, const void *b)
     return strcmp(li_local_queue_get_name(*x), li_local_queue_get_name(*y));
 }
 
-static void each_queue(li_engine *engine, int with_fifo, void (*each)(void *user, li_local_queue *queue, const char *name), void *user)
+void li_local_queue_list(li_engine *engine, void (*each)(void *user, li_local_queue *queue, const char *name), void *user)
 {
     li_local_queue **list;
     lii_table_slot *slot;
@@ -630,19 +633,8 @@ static void each_queue(li_engine *engine, int with_fifo, void (*each)(void *user
     if (n > 0)
         qsort(list, n, sizeof(li_local_queue *), by_name);
     for (i = 0; i < n; i++)
-        if (with_fifo || !li_local_queue_is_fifo(list[i]))
-            each(user, list[i], li_local_queue_get_name(list[i]));
+        each(user, list[i], li_local_queue_get_name(list[i]));
     lii_free(&engine->allocator, list);
-}
-
-void li_local_queue_each(li_engine *engine, void (*each)(void *user, li_local_queue *queue, const char *name), void *user)
-{
-    each_queue(engine, 0, each, user);
-}
-
-void li_local_queue_list(li_engine *engine, void (*each)(void *user, li_local_queue *queue, const char *name), void *user)
-{
-    each_queue(engine, 1, each, user);
 }
 
 void lii_resources_free(li_engine *engine)

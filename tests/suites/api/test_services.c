@@ -63,7 +63,7 @@ static void check_newest(size_t index, const char *body, const char *attribute)
 {
     li_local_message m = { .size = sizeof m };
 
-    ck_assert_int_eq(li_local_queue_peek(queue, index, &m), LI_OK);
+    ck_assert_int_eq(peek_at(queue, index, &m), LI_OK);
     ck_assert_str_eq(m.body, body);
     ck_assert_uint_eq(m.n_attributes, attribute != NULL);
     if (attribute)

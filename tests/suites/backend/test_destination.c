@@ -17,6 +17,7 @@
 #include "backend/destination/function.h"
 #include "backend/destination/local_queue.h"
 #include "backend/queue/local_queue.h"
+#include "support/messages.h"
 
 Suite *suite_destination(void);
 
@@ -321,11 +322,11 @@ START_TEST(test_inv_237_a_dead_letter_reaches_a_local_queue_with_its_attributes_
     ck_assert_int_eq(deliver(&destination, &record), LI_OK);
     ck_assert_int_eq(deliver(&destination, &record), LI_E_FULL);
     m.size = sizeof m;
-    ck_assert_int_eq(li_local_queue_peek(queue, 0, &m), LI_OK);
+    ck_assert_int_eq(peek_at(queue, 0, &m), LI_OK);
     ck_assert_str_eq(m.body, "letter");
     ck_assert_uint_eq(m.n_attributes, 1);
     ck_assert_str_eq(m.attributes[0].value.ptr, "200");
-    ck_assert_int_eq(li_local_queue_peek(queue, 1, &m), LI_OK);
+    ck_assert_int_eq(peek_at(queue, 1, &m), LI_OK);
     ck_assert_str_eq(m.body, "record");
     ck_assert_uint_eq(m.n_attributes, 0);
     end(&destination);

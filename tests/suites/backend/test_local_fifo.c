@@ -426,35 +426,39 @@ static void add_name(void *names, li_local_queue *unused, const char *name)
     strcat(strcat(names, name), " ");
 }
 
-static void add_fifo_name(void *names, li_local_fifo *unused, const char *name)
+START_TEST(test_both_kinds_of_queue_are_listed_by_name)
 {
-    (void)unused;
-    add_name(names, NULL, name);
-}
-
-START_TEST(test_the_functions_of_0_2_see_only_their_own_kind_of_queue)
-{
-    char standard[80] = "", fifo[80] = "", all[80] = "";
-    li_local_fifo_message message = { .size = sizeof message, .group = { "a", 1 }, .duplicate = { "id", 2 } };
-    li_local_fifo *handle;
-    li_id first, second;
+    char all[80] = "";
 
     add_queue(w.engine, "m");
     create("z.fifo", defaults);
     create("a.fifo", defaults);
-    li_local_queue_each(w.engine, add_name, standard);
     li_local_queue_list(w.engine, add_name, all);
-    ck_assert_uint_eq(li_local_fifo_each(w.engine, add_fifo_name, fifo), 3);
-    ck_assert_str_eq(standard, "m ");
-    ck_assert_str_eq(fifo, "a.fifo z.fifo q.fifo ");
     ck_assert_str_eq(all, "a.fifo m q.fifo z.fifo ");
-    ck_assert_int_eq(li_local_queue_get(w.engine, "q.fifo", LI_Z, &queue), LI_E_NOT_FOUND);
-    ck_assert_int_eq(li_local_fifo_get(w.engine, "m", LI_Z, &handle), LI_E_NOT_FOUND);
-    ck_assert_int_eq(li_local_fifo_get(w.engine, "q.fifo", LI_Z, &handle), LI_OK);
-    ck_assert_int_eq(li_local_fifo_put(handle, &message, &first), LI_OK);
-    ck_assert_int_eq(li_local_fifo_put(handle, &message, &second), LI_OK);
-    ck_assert_mem_ne(&first, &second, sizeof first);
-    ck_assert_uint_eq(li_local_queue_count(queue), 1);
+}
+END_TEST
+
+START_TEST(test_only_a_stored_queue_has_a_visibility_timeout_above_twelve_hours)
+{
+    static const char row[] = "43200001 100000 1048576 0 "; /* as release 0.9 writes it */
+    const li_store_change change = { .table = { "local-queue", 11 },
+                                     .key = { "q.fifo", 6 },
+                                     .value = { row, sizeof row - 1 } };
+    li_local_queue_options options = fifo_options();
+
+    options.name = li_z("q.fifo");
+    options.is_change = 1;
+    options.visibility_timeout_ms = 43200001;
+    ck_assert_int_eq(li_local_queue_new(w.engine, &options, NULL, NULL), LI_E_VALIDATION);
+    ck_assert_int_eq(send_to_group(queue, "a", 1, NULL, 0, "text", LI_Z), LI_OK);
+    ck_assert_int_eq(stored_now.ops.write(stored_now.store.self, &change, 1, NULL), LI_OK);
+    restart(0);
+    ck_assert_uint_eq(li_local_queue_get_visibility_timeout_ms(queue), 43200001);
+    ck_assert_str_eq(message(queue, 0), "text");
+    options.delay_ms = 1000;
+    ck_assert_int_eq(li_local_queue_new(w.engine, &options, NULL, NULL), LI_OK);
+    options.visibility_timeout_ms++;
+    ck_assert_int_eq(li_local_queue_new(w.engine, &options, NULL, NULL), LI_E_VALIDATION);
 }
 END_TEST
 
@@ -617,7 +621,8 @@ Suite *suite_local_fifo(void)
         test_a_restart_keeps_the_order_the_receive_counts_and_the_blocked_groups,
         test_a_deletion_that_is_not_stored_leaves_the_group_blocked,
         test_invalid_queues_and_messages_are_refused,
-        test_the_functions_of_0_2_see_only_their_own_kind_of_queue,
+        test_both_kinds_of_queue_are_listed_by_name,
+        test_only_a_stored_queue_has_a_visibility_timeout_above_twelve_hours,
         test_a_purge_does_not_free_the_messages_that_a_fetch_is_copying,
         test_a_receive_does_not_scan_blocked_groups,
         test_random_operations_agree_with_a_model,

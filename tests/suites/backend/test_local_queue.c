@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "backend/queue/local_queue.h"
+#include "support/messages.h"
 
 Suite *suite_local_queue(void);
 
@@ -285,7 +286,7 @@ START_TEST(test_esm_70_times_and_counts_of_a_message)
     post(&o, "a");
     memset(&m, 0, sizeof m);
     m.size = sizeof m;
-    ck_assert_int_eq(li_local_queue_peek(o.queue, 0, &m), LI_OK);
+    ck_assert_int_eq(peek_at(o.queue, 0, &m), LI_OK);
     ck_assert_uint_eq(m.sent_ms, 1000);
     ck_assert_uint_eq(m.first_received_ms, 0);
     ck_assert_uint_eq(m.receive_count, 0);
@@ -300,6 +301,11 @@ START_TEST(test_esm_70_times_and_counts_of_a_message)
     owner_end(&o);
 }
 END_TEST
+
+static void keep_message(void *kept, const li_local_message *m)
+{
+    *(li_local_message *)kept = *m;
+}
 
 START_TEST(test_peek_sees_hidden_messages_and_gives_no_receipt)
 {
@@ -318,15 +324,15 @@ START_TEST(test_peek_sees_hidden_messages_and_gives_no_receipt)
     m.size = sizeof m;
     for (pass = 0; pass < 2; pass++)
         for (i = 0; i < 9; i++) {
-            ck_assert_int_eq(li_local_queue_peek(o.queue, pass ? 8 - i : i, &m), LI_OK);
+            ck_assert_int_eq(lii_local_queue_peek_from(o.queue, pass ? 8 - i : i, 1, keep_message, &m), LI_OK);
             ck_assert_int_eq(m.body[0], (int)('0' + (pass ? 8 - i : i)));
             ck_assert_mem_eq(&m.receipt, &none, sizeof none);
         }
-    ck_assert_int_eq(li_local_queue_peek(o.queue, 9, &m), LI_E_NOT_FOUND);
+    ck_assert_int_eq(peek_at(o.queue, 9, &m), LI_E_NOT_FOUND);
     o.now_ms = 11000;
     m = receive_one(&o, 0, "0");
     ck_assert_int_eq(li_local_queue_delete(o.queue, &m.receipt), LI_OK);
-    ck_assert_int_eq(li_local_queue_peek(o.queue, 0, &m), LI_OK);
+    ck_assert_int_eq(peek_at(o.queue, 0, &m), LI_OK);
     ck_assert_str_eq(m.body, "1");
     owner_end(&o);
 }
@@ -387,9 +393,6 @@ START_TEST(test_messages_are_laid_out_at_the_callers_size_and_nothing_is_written
         ck_assert_mem_eq(&m[3], &untouched, sizeof untouched);
         o.now_ms++;
     }
-    ck_assert_int_eq(li_local_queue_peek(o.queue, 1, (li_local_message *)(void *)&m[2]), LI_OK);
-    ck_assert_str_eq(m[2].body, "bc");
-    ck_assert_mem_eq(&m[3], &untouched, sizeof untouched);
     owner_end(&o);
 }
 END_TEST
@@ -418,7 +421,7 @@ START_TEST(test_esm_81_a_message_received_too_often_moves_on_its_next_receive)
         li_local_message moved = { 0 };
 
         moved.size = sizeof moved;
-        ck_assert_int_eq(li_local_queue_peek(o.dead, 0, &moved), LI_OK);
+        ck_assert_int_eq(peek_at(o.dead, 0, &moved), LI_OK);
         ck_assert_mem_eq(&moved.id, &m.id, sizeof m.id);
         ck_assert_uint_eq(moved.sent_ms, 1000);
         ck_assert_uint_eq(moved.receive_count, 2);

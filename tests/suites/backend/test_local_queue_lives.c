@@ -115,7 +115,7 @@ static li_local_queue *queue_of(const char *name)
 {
     li_local_queue *queue = NULL;
 
-    ck_assert_msg(li_local_queue_get(w.engine, name, LI_Z, &queue) == LI_OK, "there is no queue %s", name);
+    ck_assert_msg(li_local_queue_find(w.engine, name, LI_Z, &queue) == LI_OK, "there is no queue %s", name);
     return queue;
 }
 
@@ -155,7 +155,7 @@ START_TEST(test_a_message_that_was_sent_is_there_after_a_crash_with_all_that_it_
     advance(5000);
     die_and_live();
     ck_assert_uint_eq(li_local_queue_count(queue_of("q")), 2);
-    ck_assert_int_eq(li_local_queue_peek(queue_of("q"), 0, &m), LI_OK);
+    ck_assert_int_eq(peek_at(queue_of("q"), 0, &m), LI_OK);
     ck_assert_mem_eq(&m.id, &id, sizeof id);
     ck_assert_uint_eq(m.sent_ms, sent_ms);
     ck_assert_uint_eq(m.body_len, 3);
@@ -166,7 +166,7 @@ START_TEST(test_a_message_that_was_sent_is_there_after_a_crash_with_all_that_it_
     ck_assert_uint_eq(m.attributes[0].value.len, 3);
     ck_assert_mem_eq(m.attributes[0].value.ptr, "a\0b", 3);
     ck_assert_str_eq(m.attributes[1].value.ptr, "Root=1");
-    ck_assert_int_eq(li_local_queue_peek(queue_of("q"), 1, &m), LI_OK);
+    ck_assert_int_eq(peek_at(queue_of("q"), 1, &m), LI_OK);
     ck_assert_uint_eq(m.body_len, 0);
 }
 END_TEST
@@ -549,7 +549,7 @@ START_TEST(test_a_store_without_submit_has_settings_and_no_messages)
     run(1);
     ck_assert_str_ne(receive("done", 1, NULL), "");
     die_and_live();
-    ck_assert_int_eq(li_local_queue_get(w.engine, "done", LI_Z, &queue), LI_E_NOT_FOUND);
+    ck_assert_int_eq(li_local_queue_find(w.engine, "done", LI_Z, &queue), LI_E_NOT_FOUND);
 }
 END_TEST
 

@@ -23,7 +23,7 @@ enum { LARGE = 8 << 20 };
 
 static world w;
 static li_local_queue *queue, *dead;
-static li_local_fifo *fifo, *dead_fifo;
+static li_local_queue *fifo, *dead_fifo;
 static li_local_stream *stream, *records;
 static int failure;
 static char *large;
@@ -41,7 +41,7 @@ static int32_t fail_so(li_invocation *invocation, void *environment, void *user)
 static void set_up(void)
 {
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
-    li_local_fifo_options ordered = LI_LOCAL_FIFO_OPTIONS_INIT;
+    li_local_queue_options ordered = fifo_options();
     li_local_stream_options shards = LI_LOCAL_STREAM_OPTIONS_INIT;
 
     large = malloc(LARGE);
@@ -53,10 +53,10 @@ static void set_up(void)
     options.dead_letter_queue = li_z("dead");
     ck_assert_int_eq(li_local_queue_new(w.engine, &options, &queue, NULL), LI_OK);
     ordered.name = li_z("dead.fifo");
-    ck_assert_int_eq(li_local_fifo_new(w.engine, &ordered, &dead_fifo, NULL), LI_OK);
+    ck_assert_int_eq(li_local_queue_new(w.engine, &ordered, &dead_fifo, NULL), LI_OK);
     ordered.name = li_z("in.fifo");
     ordered.dead_letter_queue = li_z("dead.fifo");
-    ck_assert_int_eq(li_local_fifo_new(w.engine, &ordered, &fifo, NULL), LI_OK);
+    ck_assert_int_eq(li_local_queue_new(w.engine, &ordered, &fifo, NULL), LI_OK);
     shards.name = li_z("in");
     ck_assert_int_eq(li_local_stream_new(w.engine, &shards, &stream, NULL), LI_OK);
     shards.name = li_z("log");
@@ -102,7 +102,7 @@ static li_status send(int kind)
     } else if (kind == BY_QUEUE) {
         status = li_local_queue_send(queue, large, is_large ? 1 << 20 : 1, NULL, 0, NULL);
     } else if (kind == BY_FIFO) {
-        status = li_local_fifo_send(fifo, "g", 1, NULL, 0, large, is_large ? 1 << 20 : 1);
+        status = send_to_group(fifo, "g", 1, NULL, 0, large, is_large ? 1 << 20 : 1);
     } else if (kind == BY_STREAM) {
         status = li_local_stream_put(stream, "k", 1, large, len, NULL);
     } else {
@@ -186,7 +186,7 @@ START_TEST(test_esm_170_inv_203_each_failure_ends_where_the_manual_says)
         ck_assert_int_eq(li_function_remove(w.engine, "f", LI_Z, NULL), LI_OK);
     advance_s(&w, 23 * 3600);
     ck_assert_int_eq(runs, table[_i].runs);
-    ck_assert_uint_eq(li_local_queue_count(dead) + li_local_fifo_count(dead_fifo), (uint64_t)table[_i].n_dead);
+    ck_assert_uint_eq(li_local_queue_count(dead) + li_local_queue_count(dead_fifo), (uint64_t)table[_i].n_dead);
 }
 END_TEST
 

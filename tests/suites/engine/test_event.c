@@ -285,8 +285,8 @@ START_TEST(test_inv_208_zero_concurrency_makes_no_attempt_and_a_record_without_r
     memset(&m, 0, sizeof m);
     m.size = sizeof m;
     li_local_queue *dlq;
-    ck_assert_int_eq(li_local_queue_get(w.engine, "dlq", LI_Z, &dlq), LI_OK);
-    ck_assert_int_eq(li_local_queue_peek(dlq, 0, &m), LI_OK);
+    ck_assert_int_eq(li_local_queue_find(w.engine, "dlq", LI_Z, &dlq), LI_OK);
+    ck_assert_int_eq(peek_at(dlq, 0, &m), LI_OK);
     check_text(m.body, m.body_len, "{\"a\":1}");
     ck_assert_uint_eq(m.n_attributes, 1);
     check_text(m.attributes[0].name.ptr, m.attributes[0].name.len, "RequestID");
@@ -428,7 +428,7 @@ START_TEST(test_inv_226_a_removed_function_ends_as_exhausted_with_404)
     check_lacks(message(bad, 0), "responsePayload");
     memset(&m, 0, sizeof m);
     m.size = sizeof m;
-    ck_assert_int_eq(li_local_queue_peek(dlq, 0, &m), LI_OK);
+    ck_assert_int_eq(peek_at(dlq, 0, &m), LI_OK);
     ck_assert_uint_eq(m.n_attributes, 3);
     check_text(m.attributes[1].value.ptr, m.attributes[1].value.len, "404");
     check_text(m.attributes[2].value.ptr, m.attributes[2].value.len, "Function not found: " ARN "scripted:$LATEST");
@@ -627,7 +627,7 @@ START_TEST(test_inv_224_throttled_until_too_old_is_429_without_payload)
     check_contains(message(bad, 0), "\"responseContext\":{\"statusCode\":429}}");
     memset(&m, 0, sizeof m);
     m.size = sizeof m;
-    ck_assert_int_eq(li_local_queue_peek(dlq, 0, &m), LI_OK);
+    ck_assert_int_eq(peek_at(dlq, 0, &m), LI_OK);
     check_text(m.attributes[1].value.ptr, m.attributes[1].value.len, "429");
     check_text(m.attributes[2].value.ptr, m.attributes[2].value.len, "Rate Exceeded.");
     advance_s(&w, 40000);
@@ -804,7 +804,7 @@ START_TEST(test_inv_237_a_dead_letter_carries_the_event_and_its_error)
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
     memset(&m, 0, sizeof m);
     m.size = sizeof m;
-    ck_assert_int_eq(li_local_queue_peek(dlq, 0, &m), LI_OK);
+    ck_assert_int_eq(peek_at(dlq, 0, &m), LI_OK);
     check_text(m.body, m.body_len, "{\"order\": 1e400}");
     ck_assert_uint_eq(m.n_attributes, 3);
     li_id_format(&id, id_text);
@@ -844,7 +844,7 @@ START_TEST(test_inv_237_a_long_error_message_is_cut_at_1024_bytes_in_whole_chara
     ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
     memset(&m, 0, sizeof m);
     m.size = sizeof m;
-    ck_assert_int_eq(li_local_queue_peek(dlq, 0, &m), LI_OK);
+    ck_assert_int_eq(peek_at(dlq, 0, &m), LI_OK);
     ck_assert_uint_eq(m.attributes[2].value.len, 1025);
     ck_assert_int_eq(memcmp(m.attributes[2].value.ptr + 1022, "\xEF\xBF\xBD", 3), 0);
 }

@@ -104,7 +104,7 @@ static int try_all(li_function *function, li_invocation *pending, li_local_queue
     li_destination_callback_new((li_record_callback)(void (*)(void))nothing, NULL, &destination);
     got[n++] = li_destination_add(e, "d", LI_Z, &destination, NULL);
     got[n++] = li_destination_remove(e, "d", LI_Z);
-    got[n++] = li_local_queue_get(e, "q", LI_Z, &queue);
+    got[n++] = li_local_queue_find(e, "q", LI_Z, &queue);
     got[n++] = li_local_queue_send(sent, "m", LI_Z, NULL, 0, NULL);
     got[n++] = li_local_queue_delete(sent, &id);
     got[n++] = li_metrics_get(e, NULL, 0, &metrics);

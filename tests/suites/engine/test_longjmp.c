@@ -242,7 +242,7 @@ static void send_events(void)
     OK(li_mapping_create(engine, &mapping, NULL, NULL));
     OK(li_local_queue_send(queue, "7", 1, NULL, 0, NULL));
     OK(li_local_queue_peek_each(queue, 1, on_message, NULL));
-    li_local_queue_each(engine, on_queue, NULL);
+    li_local_queue_list(engine, on_queue, NULL);
     route.kind = li_z("apigw-http");
     route.function = li_z("plain");
     route.options = li_z("{\"apiId\":\"shop\",\"routeKey\":\"GET /\"}");

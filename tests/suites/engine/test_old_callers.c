@@ -137,13 +137,6 @@ static li_status describe_mapping(void *out)
     return li_mapping_describe(w.engine, uuid, LI_Z, out);
 }
 
-static li_status peek_message(void *out)
-{
-    if (li_local_queue_count(queue) == 0)
-        ck_assert_int_eq(li_local_queue_send(queue, "m", 1, NULL, 0, NULL), LI_OK);
-    return li_local_queue_peek(queue, 0, out);
-}
-
 static li_status receive_message(void *out)
 {
     ck_assert_int_eq(li_local_queue_send(queue, "m", 1, NULL, 0, NULL), LI_OK);
@@ -287,7 +280,6 @@ static const struct {
              { "li_event_count", 8, sizeof(li_event_counts), count_events },
              { "li_metrics_get", 8, sizeof(li_metrics), get_metrics },
              { "li_mapping_describe", 8, sizeof(li_mapping_info), describe_mapping },
-             { "li_local_queue_peek", 8, sizeof(li_local_message), peek_message },
              { "li_local_queue_receive", offsetof(li_local_message, body), sizeof(li_local_message), receive_message },
              { "li_invoke", 272, sizeof(li_invoke_result), invoke },
              { "li_function_invoke", 272, sizeof(li_invoke_result), invoke_handle },

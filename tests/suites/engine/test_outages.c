@@ -519,7 +519,7 @@ START_TEST(test_rel_110_a_local_queue_reports_the_outage_of_its_store)
     advance_s(&w, 60);
     OK(li_engine_check_backends(w.engine, NULL));
     ck_assert_int_eq(n_warnings, 2); /* of the store, and of the destination */
-    OK(li_local_queue_get(w.engine, "records", LI_Z, &queue));
+    OK(li_local_queue_find(w.engine, "records", LI_Z, &queue));
     check_contains(message(queue, 0), "\"condition\":\"Success\"");
 }
 END_TEST

@@ -293,7 +293,7 @@ START_TEST(test_inv_262_the_17th_event_of_a_chain_goes_to_its_failure_path_witho
     check_contains(message(failed, 0), "\"approximateInvokeCount\":0");
     check_contains(message(failed, 0), "\"statusCode\":400");
     check_lacks(message(failed, 0), "responsePayload");
-    ck_assert_int_eq(li_local_queue_peek(dead, 0, &m), LI_OK);
+    ck_assert_int_eq(peek_at(dead, 0, &m), LI_OK);
     ck_assert_uint_eq(m.n_attributes, 3);
     check_text(m.attributes[1].value.ptr, m.attributes[1].value.len, "400");
     check_contains(m.attributes[2].value.ptr, "recursive loop");
@@ -444,7 +444,7 @@ START_TEST(test_inv_261_a_message_shows_the_trace_as_an_attribute_of_its_queue)
     configure(&w, "scripted", 0, -1, QUEUE "q", NULL);
     send_event(&w, "scripted", "{}");
     advance_s(&w, 1);
-    ck_assert_int_eq(li_local_queue_peek(queue, 0, &m), LI_OK);
+    ck_assert_int_eq(peek_at(queue, 0, &m), LI_OK);
     ck_assert_uint_eq(m.n_attributes, 0);
     ck_assert_uint_eq(m.n_system, 1);
     check_text(m.attributes[0].name.ptr, m.attributes[0].name.len, "AWSTraceHeader");

@@ -124,7 +124,7 @@ START_TEST(test_a_dead_letter_has_its_bytes_origin_and_error)
     ck_assert_int_eq(records[1].n_runs, 10);
     ck_assert_int_eq(committed(), 3);
     ck_assert_uint_eq(li_local_queue_count(dead), 1);
-    MUST(li_local_queue_peek(dead, 0, &letter));
+    MUST(peek_at(dead, 0, &letter));
     ck_assert(letter.body_len == 1 && letter.body[0] == '1' && letter.n_attributes == 3);
     ck_assert_mem_eq(letter.attributes[0].value.ptr, "orders-0@1", 10);
     ck_assert_mem_eq(letter.attributes[1].value.ptr, "out of \"stock\"", 14);

@@ -144,7 +144,7 @@ START_TEST(test_a_dead_letter_that_fails_again_gets_a_new_time_and_group)
     options.dead_letters = "last";
     MUST(li_consume(w.engine, NULL, NULL, "dead", handle, &options, NULL, &why));
     pass(5000);
-    MUST(li_local_queue_peek(dead, 0, &letter));
+    MUST(peek_at(dead, 0, &letter));
     ck_assert_uint_eq(letter.n_attributes, 4);
     ck_assert_mem_eq(letter.attributes[2].value.ptr, time, strlen(time));
     ck_assert_mem_eq(letter.attributes[3].value.ptr, "replay", 6);

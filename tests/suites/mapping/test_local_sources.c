@@ -175,107 +175,101 @@ START_TEST(test_a_stream_does_not_change_when_the_store_fails)
 END_TEST
 
 /* A queue whose dead-letter queue has room for one message. */
-static li_local_fifo *open_fifo(void)
+static li_local_queue *open_fifo(void)
 {
-    li_local_fifo_options o = LI_LOCAL_FIFO_OPTIONS_INIT;
-    li_local_fifo *queue;
+    li_local_queue_options o = fifo_options();
+    li_local_queue *queue;
 
     o.visibility_timeout_ms = TIMEOUT_MS;
     o.name = li_z("dead.fifo");
     o.max_messages = 1;
-    ck_assert_int_eq(li_local_fifo_new(w.engine, &o, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_local_queue_new(w.engine, &o, NULL, NULL), LI_OK);
     o.name = li_z("q.fifo");
     o.max_messages = 10;
     o.max_receive_count = 1;
     o.dead_letter_queue = li_z("dead.fifo");
-    ck_assert_int_eq(li_local_fifo_new(w.engine, &o, &queue, NULL), LI_OK);
+    ck_assert_int_eq(li_local_queue_new(w.engine, &o, &queue, NULL), LI_OK);
     return queue;
 }
 
-static li_local_fifo *fifo(const char *name)
+static li_local_queue *fifo(const char *name)
 {
-    li_local_fifo *queue;
+    li_local_queue *queue;
 
-    ck_assert_int_eq(li_local_fifo_get(w.engine, name, LI_Z, &queue), LI_OK);
+    ck_assert_int_eq(li_local_queue_find(w.engine, name, LI_Z, &queue), LI_OK);
     return queue;
 }
 
 START_TEST(test_a_stored_fifo_queue_has_its_messages_after_a_restart)
 {
     const li_record_attribute attribute = { { "name", 4 }, { "String", 6 }, { "value", 5 } };
-    li_local_fifo_message m = { .size = sizeof m,
-                                .group = { "g", 1 },
-                                .body = { "first", 5 },
-                                .duplicate = { "d", 1 },
-                                .attributes = &attribute,
-                                .n_attributes = 1 };
+    li_local_send first = LI_LOCAL_SEND_INIT;
+    li_local_message m;
     li_id id;
 
-    ck_assert_int_eq(li_local_fifo_put(open_fifo(), &m, &id), LI_OK);
+    first.group = li_z("g");
+    first.body = li_z("first");
+    first.deduplication_id = li_z("d");
+    first.attributes = &attribute;
+    first.n_attributes = 1;
+    ck_assert_int_eq(li_local_queue_send_message(open_fifo(), &first), LI_OK);
+    id = first.id;
     stored_now.writes_left = 0;
-    ck_assert_int_eq(li_local_fifo_send(fifo("q.fifo"), "g", 1, NULL, 0, "refused", LI_Z), LI_E_IO);
+    ck_assert_int_eq(send_to_group(fifo("q.fifo"), "g", 1, NULL, 0, "refused", LI_Z), LI_E_IO);
     restart();
     stored_now.writes_left = -1;
-    ck_assert_int_eq(li_local_fifo_put(fifo("q.fifo"), &m, NULL), LI_OK); /* a duplicate */
-    ck_assert_int_eq(li_local_fifo_send(fifo("q.fifo"), "g", 1, NULL, 0, "second", LI_Z), LI_OK);
+    ck_assert_int_eq(li_local_queue_send_message(fifo("q.fifo"), &first), LI_OK); /* a duplicate */
+    ck_assert_int_eq(send_to_group(fifo("q.fifo"), "g", 1, NULL, 0, "second", LI_Z), LI_OK);
     restart();
-    ck_assert_uint_eq(li_local_fifo_count(open_fifo()), 2);
-    ck_assert_int_eq(li_local_fifo_peek(fifo("q.fifo"), 0, &m), LI_OK);
+    ck_assert_uint_eq(li_local_queue_count(open_fifo()), 2);
+    ck_assert_int_eq(peek_at(fifo("q.fifo"), 0, &m), LI_OK);
     ck_assert_mem_eq(&m.id, &id, sizeof id);
-    check_text(m.body.ptr, m.body.len, "first");
+    check_text(m.body, m.body_len, "first");
     check_text(m.attributes[0].value.ptr, m.attributes[0].value.len, "value");
     map("consume", "arn:aws:sqs:us-east-1:000000000000:q.fifo", 0);
     advance_s(&w, 1);
     check_contains(last_event, "second");
     restart();
-    ck_assert_uint_eq(li_local_fifo_count(fifo("q.fifo")), 0);
+    ck_assert_uint_eq(li_local_queue_count(fifo("q.fifo")), 0);
 }
 END_TEST
 
 START_TEST(test_rel_60_a_fifo_message_stays_when_its_dead_letter_queue_is_full)
 {
-    ck_assert_int_eq(li_local_fifo_send(open_fifo(), "a", 1, NULL, 0, "first", LI_Z), LI_OK);
-    ck_assert_int_eq(li_local_fifo_send(fifo("q.fifo"), "b", 1, NULL, 0, "second", LI_Z), LI_OK);
+    ck_assert_int_eq(send_to_group(open_fifo(), "a", 1, NULL, 0, "first", LI_Z), LI_OK);
+    ck_assert_int_eq(send_to_group(fifo("q.fifo"), "b", 1, NULL, 0, "second", LI_Z), LI_OK);
     is_failing = 1;
     map("consume", "arn:aws:sqs:us-east-1:000000000000:q.fifo", 0);
     advance_s(&w, 3 * TIMEOUT_MS / 1000);
     restart();
-    ck_assert_uint_eq(li_local_fifo_count(fifo("dead.fifo")), 1);
-    ck_assert_uint_eq(li_local_fifo_count(fifo("q.fifo")), 1);
+    ck_assert_uint_eq(li_local_queue_count(fifo("dead.fifo")), 1);
+    ck_assert_uint_eq(li_local_queue_count(fifo("q.fifo")), 1);
 }
 END_TEST
 
 START_TEST(test_a_fifo_message_that_was_not_stored_is_no_duplicate)
 {
-    li_local_fifo *queue = open_fifo();
+    li_local_queue *queue = open_fifo();
 
     stored_now.writes_left = 0;
-    ck_assert_int_eq(li_local_fifo_send(queue, "g", 1, "d", 1, "text", LI_Z), LI_E_IO);
+    ck_assert_int_eq(send_to_group(queue, "g", 1, "d", 1, "text", LI_Z), LI_E_IO);
     stored_now.writes_left = -1;
-    ck_assert_int_eq(li_local_fifo_send(queue, "g", 1, "d", 1, "text", LI_Z), LI_OK);
-    ck_assert_uint_eq(li_local_fifo_count(queue), 1);
+    ck_assert_int_eq(send_to_group(queue, "g", 1, "d", 1, "text", LI_Z), LI_OK);
+    ck_assert_uint_eq(li_local_queue_count(queue), 1);
 }
 END_TEST
 
-/* A store without submit keeps the mapping but not its queue, which the program then creates with either API. */
+/* A store without submit keeps the mapping but not its queue, which the program then creates. */
 START_TEST(test_a_stored_mapping_finds_a_fifo_queue_that_is_created_later)
 {
-    li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
-
     stored_now.ops.submit = NULL;
     restart();
     open_fifo();
     map("consume", "arn:aws:sqs:us-east-1:000000000000:q.fifo", 0);
     restart();
     advance_s(&w, 5);
-    options.name = li_z("q.fifo");
-    options.is_fifo = 1;
-    options.visibility_timeout_ms = TIMEOUT_MS;
-    if (_i == 0)
-        open_fifo();
-    else
-        ck_assert_int_eq(li_local_queue_new(w.engine, &options, NULL, NULL), LI_OK);
-    ck_assert_int_eq(li_local_fifo_send(fifo("q.fifo"), "g", 1, NULL, 0, "text", LI_Z), LI_OK);
+    open_fifo();
+    ck_assert_int_eq(send_to_group(fifo("q.fifo"), "g", 1, NULL, 0, "text", LI_Z), LI_OK);
     advance_s(&w, 1);
     ck_assert_int_eq(n_succeeded, 1);
 }
@@ -284,21 +278,22 @@ END_TEST
 /* This times out if each send compares its deduplication id with those of all earlier messages. */
 START_TEST(test_filling_a_fifo_queue_is_not_quadratic)
 {
-    li_local_fifo_options options = LI_LOCAL_FIFO_OPTIONS_INIT;
-    li_local_fifo *queue;
+    li_local_queue_options options = fifo_options();
+    li_local_queue *queue;
     uint64_t i;
     char id[24];
 
     options.name = li_z("large.fifo");
+    options.max_messages = 100000;
     world_free(&w);
     world_new(&w); /* without the store */
-    ck_assert_int_eq(li_local_fifo_new(w.engine, &options, &queue, NULL), LI_OK);
+    ck_assert_int_eq(li_local_queue_new(w.engine, &options, &queue, NULL), LI_OK);
     for (i = 0; i < 2 * options.max_messages; i++) {
         snprintf(id, sizeof id, "%llu", (unsigned long long)(i / 2));
-        if (li_local_fifo_send(queue, "g", 1, id, LI_Z, "text", LI_Z) != LI_OK)
+        if (send_to_group(queue, "g", 1, id, LI_Z, "text", LI_Z) != LI_OK)
             ck_abort_msg("send %s failed", id);
     }
-    ck_assert_uint_eq(li_local_fifo_count(queue), options.max_messages);
+    ck_assert_uint_eq(li_local_queue_count(queue), options.max_messages);
 }
 END_TEST
 
@@ -317,7 +312,7 @@ Suite *suite_local_sources(void)
     tcase_add_test(tcase, test_a_stored_fifo_queue_has_its_messages_after_a_restart);
     tcase_add_test(tcase, test_rel_60_a_fifo_message_stays_when_its_dead_letter_queue_is_full);
     tcase_add_test(tcase, test_a_fifo_message_that_was_not_stored_is_no_duplicate);
-    tcase_add_loop_test(tcase, test_a_stored_mapping_finds_a_fifo_queue_that_is_created_later, 0, 2);
+    tcase_add_test(tcase, test_a_stored_mapping_finds_a_fifo_queue_that_is_created_later);
     tcase_add_test(tcase, test_filling_a_fifo_queue_is_not_quadratic);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -338,7 +338,7 @@ START_TEST(test_esm_180_gs_10_each_answer_settles_as_the_table_says)
     send(3);
     memset(&m, 0, sizeof m);
     m.size = sizeof m;
-    ck_assert_int_eq(li_local_queue_peek(queue, 1, &m), LI_OK);
+    ck_assert_int_eq(peek_at(queue, 1, &m), LI_OK);
     li_id_format(&m.id, id);
     p.response = table[_i].response;
     mark = p.response ? strstr(p.response, "ID\"") : NULL;

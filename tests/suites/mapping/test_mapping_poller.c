@@ -79,18 +79,16 @@ static li_local_queue *fill(int is_fifo, int n_groups, int each, size_t size)
 {
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
     li_local_queue *queue = NULL;
-    li_local_fifo *fifo = NULL;
     char group[16], *body = calloc(1, size + 32);
     int i;
 
     options.name = li_z(is_fifo ? "in.fifo" : "in");
     options.is_fifo = (uint32_t)is_fifo;
     ck_assert_msg(li_local_queue_new(w.engine, &options, &queue, &err) == LI_OK, "%s", err.text);
-    li_local_fifo_get(w.engine, "in.fifo", LI_Z, &fifo);
     for (i = 0; i < n_groups * each; i++) {
         snprintf(group, sizeof group, "%d", i % n_groups);
         snprintf(body, size + 32, "%s.%-*d", group, (int)size, i / n_groups);
-        if ((is_fifo ? li_local_fifo_send(fifo, group, LI_Z, NULL, 0, body, LI_Z)
+        if ((is_fifo ? send_to_group(queue, group, LI_Z, NULL, 0, body, LI_Z)
                      : li_local_queue_send(queue, body, LI_Z, NULL, 0, NULL)) != LI_OK)
             ck_abort_msg("message %d was refused", i);
     }
@@ -373,7 +371,6 @@ START_TEST(test_a_call_on_one_engine_does_not_change_what_another_accepts)
         ck_assert_int_eq(li_source_finder_add(w.engine, &nothing, &err), LI_OK);
         ck_assert_int_eq(li_local_stream_new(w.engine, &stream, NULL, &err), LI_OK);
         ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_E_INVALID);
-        ck_assert_int_eq(li_mapping_kinds_add(other.engine, li_sources_kinds(), &err), LI_OK);
         ck_assert_int_eq(li_source_finder_add(other.engine, &finder, &err), LI_OK);
     }
     spec.function = li_z("echo");

@@ -6,7 +6,7 @@
 #include "support/fixture.h"
 
 static world w;
-static li_local_fifo *queue;
+static li_local_queue *queue;
 static li_error err;
 
 static struct {
@@ -55,14 +55,14 @@ static int32_t see(li_invocation *invocation, void *environment, void *user)
 
 static void set_up(void)
 {
-    li_local_fifo_options options = LI_LOCAL_FIFO_OPTIONS_INIT;
+    li_local_queue_options options = fifo_options();
 
     world_new(&w);
     memset(&f, 0, sizeof f);
     li_error_init(&err, sizeof err);
     add_function(w.engine, "see", see, NULL);
     options.name = li_z("orders.fifo");
-    ck_assert_msg(li_local_fifo_new(w.engine, &options, &queue, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_local_queue_new(w.engine, &options, &queue, &err) == LI_OK, "%s", err.text);
 }
 
 static void tear_down(void)
@@ -72,7 +72,7 @@ static void tear_down(void)
 
 static void send(const char *group, const char *body)
 {
-    ck_assert_int_eq(li_local_fifo_send(queue, group, LI_Z, NULL, 0, body, LI_Z), LI_OK);
+    ck_assert_int_eq(send_to_group(queue, group, LI_Z, NULL, 0, body, LI_Z), LI_OK);
 }
 
 static void map(uint32_t batch_size, uint32_t types)
@@ -93,8 +93,8 @@ static void idle(void)
 
 START_TEST(test_esm_70_a_message_of_a_group_says_so)
 {
-    ck_assert_int_eq(li_local_fifo_send(queue, "a", 1, "once", LI_Z, "1", 1), LI_OK);
-    ck_assert_int_eq(li_local_fifo_send(queue, "a", 1, "once", LI_Z, "2", 1), LI_OK);
+    ck_assert_int_eq(send_to_group(queue, "a", 1, "once", LI_Z, "1", 1), LI_OK);
+    ck_assert_int_eq(send_to_group(queue, "a", 1, "once", LI_Z, "2", 1), LI_OK);
     map(10, 0);
     idle();
     ck_assert_str_eq(f.lines, "1 "); /* the second was a duplicate */
@@ -103,14 +103,14 @@ START_TEST(test_esm_70_a_message_of_a_group_says_so)
         "\"SequenceNumber\":\"00000000000000000001\",\"MessageGroupId\":\"a\",\"MessageDeduplicationId\":\"once\"}");
     check_contains(f.last, "\"eventSourceARN\":\"" QUEUE "orders.fifo\"");
     advance_s(&w, 299);
-    ck_assert_int_eq(li_local_fifo_send(queue, "a", 1, "once", LI_Z, "3", 1), LI_OK);
+    ck_assert_int_eq(send_to_group(queue, "a", 1, "once", LI_Z, "3", 1), LI_OK);
     idle();
     ck_assert_str_eq(f.lines, "1 ");
     advance_s(&w, 1);
-    ck_assert_int_eq(li_local_fifo_send(queue, "a", 1, "once", LI_Z, "4", 1), LI_OK);
+    ck_assert_int_eq(send_to_group(queue, "a", 1, "once", LI_Z, "4", 1), LI_OK);
     idle();
     ck_assert_str_eq(f.lines, "1 4 ");
-    ck_assert_uint_eq(li_local_fifo_count(queue), 0);
+    ck_assert_uint_eq(li_local_queue_count(queue), 0);
 }
 END_TEST
 
@@ -125,7 +125,7 @@ START_TEST(test_esm_91_gs_8_a_group_waits_for_its_first_message_and_others_do_no
     li_invocation_respond(f.pending, "{}", 2);
     idle();
     ck_assert_str_eq(f.lines, "slow b1 a2 ");
-    ck_assert_uint_eq(li_local_fifo_count(queue), 0);
+    ck_assert_uint_eq(li_local_queue_count(queue), 0);
 }
 END_TEST
 
@@ -151,7 +151,7 @@ START_TEST(test_esm_76_esm_91_as_many_groups_run_at_once_as_the_mapping_allows)
     ck_assert_uint_eq(m.concurrent_executions, 40);
     advance_s(&w, 2);
     ck_assert_int_eq(w.script.runs, 50);
-    ck_assert_uint_eq(li_local_fifo_count(queue), 0);
+    ck_assert_uint_eq(li_local_queue_count(queue), 0);
 }
 END_TEST
 
@@ -165,7 +165,7 @@ START_TEST(test_esm_93_esm_264_gs_9_only_the_reported_message_of_a_group_returns
     f.is_reporting = 1;
     map(10, LI_MAPPING_REPORT_BATCH_ITEM_FAILURES);
     idle();
-    ck_assert_uint_eq(li_local_fifo_count(queue), 1);
+    ck_assert_uint_eq(li_local_queue_count(queue), 1);
     send("a", "a4");
     send("b", "b1");
     advance_s(&w, 29);
@@ -212,16 +212,16 @@ END_TEST
 
 START_TEST(test_esm_81_a_message_of_a_group_that_fails_too_often_makes_way)
 {
-    li_local_fifo_options options = LI_LOCAL_FIFO_OPTIONS_INIT;
-    li_local_fifo *dead = NULL;
+    li_local_queue_options options = fifo_options();
+    li_local_queue *dead = NULL;
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
 
     options.name = li_z("dead.fifo");
-    ck_assert_int_eq(li_local_fifo_new(w.engine, &options, &dead, NULL), LI_OK);
+    ck_assert_int_eq(li_local_queue_new(w.engine, &options, &dead, NULL), LI_OK);
     options.name = li_z("limited.fifo");
     options.max_receive_count = 2;
     options.dead_letter_queue = li_z("dead.fifo");
-    ck_assert_int_eq(li_local_fifo_new(w.engine, &options, &queue, NULL), LI_OK);
+    ck_assert_int_eq(li_local_queue_new(w.engine, &options, &queue, NULL), LI_OK);
     send("a", "a1");
     send("a", "a2");
     f.bad = "a1";
@@ -232,19 +232,19 @@ START_TEST(test_esm_81_a_message_of_a_group_that_fails_too_often_makes_way)
     ck_assert_int_eq(li_mapping_create(w.engine, &spec, NULL, &err), LI_OK);
     advance_s(&w, 100);
     ck_assert_str_eq(f.lines, "a1 a1 a2 ");
-    ck_assert_uint_eq(li_local_fifo_count(dead), 1);
-    ck_assert_uint_eq(li_local_fifo_count(queue), 0);
+    ck_assert_uint_eq(li_local_queue_count(dead), 1);
+    ck_assert_uint_eq(li_local_queue_count(queue), 0);
 }
 END_TEST
 
 START_TEST(test_messages_of_a_queue_with_a_delay_come_later_and_in_order)
 {
-    li_local_fifo_options options = LI_LOCAL_FIFO_OPTIONS_INIT;
+    li_local_queue_options options = fifo_options();
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
 
     options.name = li_z("slow.fifo");
     options.delay_ms = 60000;
-    ck_assert_msg(li_local_fifo_new(w.engine, &options, &queue, &err) == LI_OK, "%s", err.text);
+    ck_assert_msg(li_local_queue_new(w.engine, &options, &queue, &err) == LI_OK, "%s", err.text);
     spec.source_arn = li_z(QUEUE "slow.fifo");
     spec.function = li_z("see");
     ck_assert_msg(li_mapping_create(w.engine, &spec, NULL, &err) == LI_OK, "%s", err.text);
@@ -315,13 +315,12 @@ START_TEST(test_esm_90_a_fifo_queue_with_pollers_of_its_own_has_windows_and_larg
     ck_assert_str_eq(f.lines, "aaaaaaaaaab AA.................. ");
     advance_s(&w, 60);
     ck_assert_str_eq(f.lines, "aaaaaaaaaab AA.................. .. ");
-    ck_assert_uint_eq(li_local_fifo_count(queue), 0);
+    ck_assert_uint_eq(li_local_queue_count(queue), 0);
 }
 END_TEST
 
 START_TEST(test_esm_24_what_waits_for_its_batch_is_the_queue_s_again_when_the_mapping_is_disabled)
 {
-    li_local_fifo_message message = { .size = sizeof message };
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
     li_mapping *mapping = NULL;
 
@@ -332,12 +331,12 @@ START_TEST(test_esm_24_what_waits_for_its_batch_is_the_queue_s_again_when_the_ma
     ck_assert_msg(li_mapping_create(w.engine, &spec, &mapping, &err) == LI_OK, "%s", err.text);
     send("a", "a");
     idle();
-    ck_assert_int_eq(li_local_fifo_peek(queue, 0, &message), LI_OK);
-    ck_assert_int_eq(message.is_out, 1);
+    ck_assert_uint_eq(li_local_queue_count(queue), 1);
+    ck_assert_uint_eq(li_local_queue_visible(queue), 0);
     ck_assert_int_eq(li_mapping_set_enabled(w.engine, li_mapping_get_uuid(mapping), LI_Z, 0, &err), LI_OK);
     idle();
-    ck_assert_int_eq(li_local_fifo_peek(queue, 0, &message), LI_OK);
-    ck_assert_int_eq(message.is_out, 0);
+    ck_assert_uint_eq(li_local_queue_count(queue), 1);
+    ck_assert_uint_eq(li_local_queue_visible(queue), 1);
     ck_assert_str_eq(f.lines, "");
 }
 END_TEST
@@ -365,7 +364,7 @@ START_TEST(test_esm_26_esm_91_after_a_change_only_the_groups_of_batches_that_run
     li_invocation_respond(f.pending, "{}", 2);
     idle();
     ck_assert_str_eq(f.lines, "slow b1 a2 ");
-    ck_assert_uint_eq(li_local_fifo_count(queue), 0);
+    ck_assert_uint_eq(li_local_queue_count(queue), 0);
 }
 END_TEST
 
@@ -404,7 +403,6 @@ END_TEST
 
 START_TEST(test_esm_24_what_waits_behind_a_batch_that_runs_is_given_back_at_once)
 {
-    li_local_fifo_message message = { .size = sizeof message };
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
     li_mapping *mapping = NULL;
 
@@ -419,16 +417,16 @@ START_TEST(test_esm_24_what_waits_behind_a_batch_that_runs_is_given_back_at_once
     ck_assert_int_eq(li_function_set_concurrency(w.engine, "see", LI_Z, 1, &err), LI_OK);
     send("b", "b"); /* it is refused, and tried again in a second */
     idle();
-    ck_assert_int_eq(li_local_fifo_peek(queue, 1, &message), LI_OK);
-    ck_assert_int_eq(message.is_out, 1);
+    ck_assert_uint_eq(li_local_queue_count(queue), 2);
+    ck_assert_uint_eq(li_local_queue_visible(queue), 0);
     ck_assert_int_eq(li_mapping_set_enabled(w.engine, li_mapping_get_uuid(mapping), LI_Z, 0, &err), LI_OK);
     idle();
-    ck_assert_int_eq(li_local_fifo_peek(queue, 1, &message), LI_OK);
-    ck_assert_int_eq(message.is_out, 0);
+    ck_assert_uint_eq(li_local_queue_count(queue), 2);
+    ck_assert_uint_eq(li_local_queue_visible(queue), 1);
     li_invocation_respond(f.pending, "{}", 2);
     idle();
     ck_assert_str_eq(f.lines, "slow ");
-    ck_assert_uint_eq(li_local_fifo_count(queue), 1);
+    ck_assert_uint_eq(li_local_queue_count(queue), 1);
 }
 END_TEST
 
@@ -440,19 +438,17 @@ static uint64_t engine_now_ms(void *engine)
 /* Time goes on while a turn looks. */
 START_TEST(test_esm_91_a_message_that_becomes_visible_behind_a_fetch_is_not_forgotten)
 {
-    li_local_fifo_options options = LI_LOCAL_FIFO_OPTIONS_INIT;
+    li_local_queue_options options = fifo_options();
     li_item items[10];
     li_fetch fetch = { .size = sizeof fetch, .items = items, .max = 10 };
     li_source_host host = { .size = sizeof host, .now_ms = engine_now_ms, .host = w.engine };
-    li_local_queue *late;
     li_source source;
 
     options.name = li_z("late.fifo");
     options.delay_ms = 1000;
-    ck_assert_int_eq(li_local_fifo_new(w.engine, &options, &queue, NULL), LI_OK);
+    ck_assert_int_eq(li_local_queue_new(w.engine, &options, &queue, NULL), LI_OK);
     send("a", "1");
-    ck_assert_int_eq(li_local_queue_find(w.engine, "late.fifo", LI_Z, &late), LI_OK);
-    ck_assert_int_eq(lii_source_local_new(&lii_malloc_allocator, late, "000000000000", &source), LI_OK);
+    ck_assert_int_eq(lii_source_local_new(&lii_malloc_allocator, queue, "000000000000", &source), LI_OK);
     ck_assert_int_eq(source.ops->open(source.self, &host, NULL), LI_OK);
     ck_assert_int_eq(source.ops->fetch(source.self, NULL, 0, &fetch), LI_OK);
     ck_assert_uint_eq(fetch.n, 0);
@@ -467,14 +463,14 @@ END_TEST
 /* To settle them wakes their mappings, which are freed then: a sanitizer sees whether a timer is left. */
 START_TEST(test_an_engine_ends_when_batches_of_two_queues_have_just_ended)
 {
-    li_local_fifo_options options = LI_LOCAL_FIFO_OPTIONS_INIT;
+    li_local_queue_options options = fifo_options();
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
     int i;
 
     map(1, 0);
     send("a", "1");
     options.name = li_z("others.fifo");
-    ck_assert_int_eq(li_local_fifo_new(w.engine, &options, &queue, NULL), LI_OK);
+    ck_assert_int_eq(li_local_queue_new(w.engine, &options, &queue, NULL), LI_OK);
     spec.source_arn = li_z(QUEUE "others.fifo");
     spec.function = li_z("see");
     spec.batch_size = 1;

@@ -22,7 +22,7 @@ static struct {
 } all = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, { { 0 } }, 0, 0 };
 
 static li_local_stream *stream;
-static li_local_fifo *queue;
+static li_local_queue *queue;
 static char uuid[2][40];
 
 /* A number of a key: it follows the last one, or was seen before (delivery is at least once). */
@@ -83,7 +83,7 @@ static void *put(void *user)
             data[1] = (char)n;
             ck_assert_int_eq(li_local_stream_put(stream, text, LI_Z, data, 2, NULL), LI_OK);
             snprintf(text, sizeof text, "%d-%d", key, n);
-            ck_assert_int_eq(li_local_fifo_send(queue, text, 1, NULL, 0, text, LI_Z), LI_OK);
+            ck_assert_int_eq(send_to_group(queue, text, 1, NULL, 0, text, LI_Z), LI_OK);
         }
     return NULL;
 }
@@ -118,7 +118,7 @@ static void map(li_engine *engine, int i, const char *arn, const char *function)
 START_TEST(test_esm_108_order_holds_by_key_whatever_others_do_meanwhile)
 {
     li_local_stream_options options = LI_LOCAL_STREAM_OPTIONS_INIT;
-    li_local_fifo_options fifo = LI_LOCAL_FIFO_OPTIONS_INIT;
+    li_local_queue_options fifo = fifo_options();
     static int firsts[2] = { 0, 1 };
     pthread_t threads[3];
     li_engine *engine = NULL;
@@ -128,7 +128,7 @@ START_TEST(test_esm_108_order_holds_by_key_whatever_others_do_meanwhile)
     options.name = li_z("s");
     fifo.name = li_z("q.fifo");
     ck_assert_int_eq(li_local_stream_new(engine, &options, &stream, NULL), LI_OK);
-    ck_assert_int_eq(li_local_fifo_new(engine, &fifo, &queue, NULL), LI_OK);
+    ck_assert_int_eq(li_local_queue_new(engine, &fifo, &queue, NULL), LI_OK);
     add_function(engine, "stream", count, NULL);
     add_function(engine, "queue", count, &all);
     map(engine, 0, li_local_stream_get_arn(stream), "stream");
@@ -231,7 +231,7 @@ static void add_idle_mappings(li_engine *engine, int n)
 START_TEST(test_esm_359_one_thread_at_a_time_calls_a_source_and_idle_mappings_have_none)
 {
     li_local_stream_options options = LI_LOCAL_STREAM_OPTIONS_INIT;
-    li_local_fifo_options fifo = LI_LOCAL_FIFO_OPTIONS_INIT;
+    li_local_queue_options fifo = fifo_options();
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
     static int firsts[2] = { 0, 1 };
     li_mapping *mapping = NULL;
@@ -244,7 +244,7 @@ START_TEST(test_esm_359_one_thread_at_a_time_calls_a_source_and_idle_mappings_ha
     options.n_shards = 8;
     fifo.name = li_z("q.fifo");
     ck_assert_int_eq(li_local_stream_new(engine, &options, &stream, NULL), LI_OK);
-    ck_assert_int_eq(li_local_fifo_new(engine, &fifo, &queue, NULL), LI_OK);
+    ck_assert_int_eq(li_local_queue_new(engine, &fifo, &queue, NULL), LI_OK);
     add_function(engine, "stream", count, NULL);
     ck_assert_int_eq(lii_stream_source_new(stream, "", &spec.source), LI_OK);
     inner = counting = *spec.source.ops;

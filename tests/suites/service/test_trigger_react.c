@@ -141,7 +141,7 @@ START_TEST(test_trg_47_48_a_missing_function_sends_the_notification_to_the_redri
              "https://sns.us-east-1.amazonaws.com/SimpleNotificationService-EXAMPLE.pem");
     memset(&m, 0, sizeof m);
     m.size = sizeof m;
-    ck_assert_int_eq(li_local_queue_peek(dlq, 0, &m), LI_OK);
+    ck_assert_int_eq(peek_at(dlq, 0, &m), LI_OK);
     ck_assert_uint_eq(m.n_attributes, 3);
     ck_assert(text_is(m.attributes[0].name.ptr, m.attributes[0].name.len, "RequestID"));
     ck_assert(text_is(m.attributes[1].value.ptr, m.attributes[1].value.len, "404"));

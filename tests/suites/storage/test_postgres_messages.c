@@ -219,7 +219,7 @@ START_TEST(test_a_full_queue_takes_messages_again_when_another_engine_has_delete
     ck_assert_int_eq(li_local_queue_send(at_one, "b", 1, NULL, 0, NULL), LI_OK);
     ck_assert_int_eq(li_local_queue_send(at_one, "c", 1, NULL, 0, NULL), LI_E_FULL);
     ck_assert_int_eq(li_local_queue_send(at_two, "c", 1, NULL, 0, NULL), LI_E_FULL);
-    ck_assert_int_eq(li_local_queue_peek(at_two, 1, &m), LI_OK);
+    ck_assert_int_eq(peek_at(at_two, 1, &m), LI_OK);
     ck_assert_str_eq(m.body, "b");
     ck_assert_uint_eq(li_local_queue_receive(at_two, 0, 1, &m), 1);
     ck_assert_str_eq(m.body, "a");
@@ -298,7 +298,7 @@ static void check_losses(const char *expected)
     losses[0] = '\0';
 }
 
-static void send_to_group(li_local_queue *queue, const char *group, int n)
+static void send_many_to_group(li_local_queue *queue, const char *group, int n)
 {
     li_local_send send = LI_LOCAL_SEND_INIT;
     char id[24];
@@ -344,9 +344,9 @@ START_TEST(test_rel_41_expired_messages_are_reported_once_by_the_engine_that_del
     queue = make_queue(engines[0], name, NULL, MOST);
     other = make_queue(engines[1], name, NULL, MOST);
     target = make_queue(engines[0], is_fifo ? "out.fifo" : "out", NULL, MOST);
-    send_to_group(queue, "old", 3);
+    send_many_to_group(queue, "old", 3);
     pass_s(600);
-    send_to_group(queue, "new", 1);
+    send_many_to_group(queue, "new", 1);
     pass_s(300);
     check_losses("");
     if (finder == BY_RECEIVE)
@@ -376,11 +376,11 @@ START_TEST(test_rel_41_one_receive_reports_expired_and_exhausted_messages_apart)
     o.retention_ms = 900000;
     o.max_receive_count = 1;
     ck_assert_int_eq(li_local_queue_new(engine, &o, &queue, NULL), LI_OK);
-    send_to_group(queue, "old", 1);
+    send_many_to_group(queue, "old", 1);
     pass_s(600);
-    send_to_group(queue, "tried", 2);
+    send_many_to_group(queue, "tried", 2);
     ck_assert_uint_eq(receive_some(queue), 3);
-    send_to_group(queue, "new", 1);
+    send_many_to_group(queue, "new", 1);
     pass_s(300);
     check_losses("");
     ck_assert_uint_eq(receive_some(queue), 1);
@@ -397,7 +397,7 @@ START_TEST(test_rel_41_a_dead_letter_is_no_loss)
     li_local_queue *dead = make_queue(engine, _i ? "dead.fifo" : "dead", NULL, MOST);
     li_local_queue *queue = make_queue(engine, _i ? "in.fifo" : "in", li_local_queue_get_name(dead), MOST);
 
-    send_to_group(queue, "tried", 2);
+    send_many_to_group(queue, "tried", 2);
     ck_assert_uint_eq(receive_some(queue), 2);
     ck_assert_uint_eq(receive_some(queue), 2);
     ck_assert_uint_eq(receive_some(queue), 0);

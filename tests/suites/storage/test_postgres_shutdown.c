@@ -114,7 +114,7 @@ START_TEST(test_rel_65_a_message_that_outlasts_the_deadline_has_no_receive_count
     outlast_in_child(_i, add_message);
     open_jobs(_i);
     MUST(li_local_queue_find(jobs, "orders", LI_Z, &queue));
-    MUST(li_local_queue_peek(queue, 0, &message));
+    MUST(peek_at(queue, 0, &message));
     ck_assert_uint_eq(message.receive_count, 0);
     MUST(li_engine_free(jobs));
 }

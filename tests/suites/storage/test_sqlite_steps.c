@@ -104,7 +104,7 @@ START_TEST(test_a_message_stays_hidden_over_a_restart_after_a_step)
     ck_assert_uint_eq(li_local_queue_receive(queue, HOUR_MS, 1, &m), 1);
     rig_close();
     rig_open();
-    ck_assert_int_eq(li_local_queue_get(rig.w.engine, "q", LI_Z, &queue), LI_OK);
+    ck_assert_int_eq(li_local_queue_find(rig.w.engine, "q", LI_Z, &queue), LI_OK);
     ck_assert_uint_eq(li_local_queue_receive(queue, HOUR_MS, 1, &m), 0);
     pass_time(HOUR_MS + MINUTE_MS);
     ck_assert_uint_eq(li_local_queue_receive(queue, HOUR_MS, 1, &m), 1);

@@ -541,7 +541,7 @@ START_TEST(test_a_queue_gets_an_input_template_of_several_lines)
     ck_assert_msg(li_trigger_occur(t.engine, "events", LI_Z, event, LI_Z, NULL, &t.err) == LI_OK, "%s", t.err.text);
     li_engine_run_until_idle(t.engine, NULL);
     ck_assert_int_eq(li_local_queue_find(t.engine, "Orders", LI_Z, &queue), LI_OK);
-    ck_assert_int_eq(li_local_queue_peek(queue, 0, &message), LI_OK);
+    ck_assert_int_eq(peek_at(queue, 0, &message), LI_OK);
     snprintf(t.response, sizeof t.response, "%.*s", (int)message.body_len, message.body);
     ck_assert_str_eq(t.response, "\"Order 7 has failed.\"\n\n\"Look at it.\"\n");
 }

@@ -955,13 +955,13 @@ START_TEST(test_trg_1_a_trigger_is_compared_with_those_of_its_source_alone)
                                            .type = LI_EVENT, .retries = "", .fields = fields, .members = "source:s!",
                                            .match = "source=source", .shape = "", .code = &code };
     static const lii_trigger_kind *const rows[] = { &kind };
-    static const li_trigger_kinds kinds = { .n = 1, .rows = rows };
+    static const lii_trigger_kinds kinds = { .n = 1, .rows = rows };
     char options[64], id[16];
     world w;
     int i;
 
     world_new(&w);
-    ck_assert_int_eq(li_trigger_kinds_add(w.engine, &kinds, NULL), LI_OK);
+    ck_assert_int_eq(lii_trigger_kinds_add(w.engine, &kinds, NULL), LI_OK);
     for (i = 0; i < 1000; i++) {
         snprintf(options, sizeof options, "{\"source\":\"s%d\"}", i);
         snprintf(id, sizeof id, "t%d", i);
@@ -1045,13 +1045,13 @@ START_TEST(test_trg_86_a_request_asks_the_triggers_of_its_door_alone)
                                            .type = LI_EVENT, .flags = LII_KIND_ONE, .retries = "", .fields = fields, .members = "door:s",
                                            .place = "door", .shape = "", .code = &code };
     static const lii_trigger_kind *const rows[] = { &kind };
-    static const li_trigger_kinds kinds = { .n = 1, .rows = rows };
+    static const lii_trigger_kinds kinds = { .n = 1, .rows = rows };
     char options[64], id[16], ids[64] = "";
     world w;
     int i;
 
     world_new(&w);
-    ck_assert_int_eq(li_trigger_kinds_add(w.engine, &kinds, NULL), LI_OK);
+    ck_assert_int_eq(lii_trigger_kinds_add(w.engine, &kinds, NULL), LI_OK);
     for (i = 0; i < 1000; i++) {
         snprintf(options, sizeof options, "{\"door\":\"d%d\",\"path\":\"p\"}", i);
         snprintf(id, sizeof id, "t%d", i);

@@ -51,10 +51,10 @@ static void open_world(void)
                                            .retry = &retry,
                                            .code = &code };
     static const lii_trigger_kind *const rows[] = { &kind };
-    static const li_trigger_kinds kinds = { .n = 1, .rows = rows };
+    static const lii_trigger_kinds kinds = { .n = 1, .rows = rows };
 
     stored_open(&w, NULL);
-    ck_assert_int_eq(li_trigger_kinds_add(w.engine, &kinds, NULL), LI_OK);
+    ck_assert_int_eq(lii_trigger_kinds_add(w.engine, &kinds, NULL), LI_OK);
     ck_assert_int_eq(li_config_set(w.engine, "policy.enforce", 1, NULL), LI_OK);
 }
 

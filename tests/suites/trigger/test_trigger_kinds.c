@@ -382,8 +382,8 @@ START_TEST(test_trg_22_a_service_whose_part_is_not_added_is_told_where_it_is)
     world_new(&w);
     ck_assert_int_eq(try_trigger(&w, "alb", "echo", "a", options, &err), LI_E_INVALID);
     check_contains(err.text, "li_services_add");
-    ck_assert_int_eq(li_trigger_kinds_add(w.engine, li_services_kinds(), &err), LI_OK);
-    ck_assert_int_eq(li_trigger_kinds_add(w.engine, li_services_kinds(), &err), LI_OK);
+    ck_assert_int_eq(li_services_add(w.engine, &err), LI_OK);
+    ck_assert_int_eq(li_services_add(w.engine, &err), LI_OK);
     add_trigger(&w, "alb", "echo", "a", options);
     world_free(&w);
 }
@@ -572,7 +572,7 @@ START_TEST(test_trg_212_no_kind_is_half_made_without_memory)
     options.clock = w.clock;
     options.allocator = &allocator;
     ck_assert_int_eq(li_engine_new(&w.engine, &options, NULL), LI_OK);
-    ck_assert_int_eq(li_trigger_kinds_add(w.engine, li_services_kinds(), NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(w.engine, NULL), LI_OK);
     add_function(w.engine, "keeper", keep_event, &kept);
     publish(&w, "keeper");
     kept.response = "{\"statusCode\":200,\"response\":{}}";

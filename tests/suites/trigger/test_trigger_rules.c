@@ -303,7 +303,7 @@ START_TEST(test_trg_48_a_redriven_notification_says_why_in_three_attributes)
     happen(&w, "sns", "{\"topic\":\"" TOPIC "\",\"message\":\"lost\"}");
     memset(&m, 0, sizeof m);
     m.size = sizeof m;
-    ck_assert_int_eq(li_local_queue_peek(dlq, 0, &m), LI_OK);
+    ck_assert_int_eq(peek_at(dlq, 0, &m), LI_OK);
     ck_assert_uint_eq(m.n_attributes, 3);
     for (i = 0; i < 3; i++)
         ck_assert(m.attributes[i].name.len == strlen(names[i]) && memcmp(m.attributes[i].name.ptr, names[i], strlen(names[i])) == 0);
