@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/options.h"
+#include "base/part_size.h"
 #include "base/slice.h"
 #include "engine/extend.h"
 
@@ -22,9 +23,12 @@ static int has_scheme(const li_part *part, const char *where)
 /* The messages leave out where, because it may hold a password. */
 static li_status open_job_storage(const li_part *part, const char *where, li_engine_options *o, li_error *err)
 {
-    int takes_paths = part->size >= offsetof(li_part, open_jobs) + sizeof part->open_jobs && part->open_jobs;
-    int is_path = takes_paths && where && !strstr(where, "://");
+    li_status status = lii_part_check_size(part, err);
+    int is_path;
 
+    if (status != LI_OK)
+        return status;
+    is_path = part->open_jobs && where && !strstr(where, "://");
     if (part->n_schemes == 0)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "part",
                          "the library \"%s\" cannot store jobs; pass li_part_sqlite() or li_part_postgres()",
@@ -35,8 +39,8 @@ static li_status open_job_storage(const li_part *part, const char *where, li_eng
     if (!where || !(is_path || has_scheme(part, where)))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "where",
                          "with the library \"%s\", the location must be %s%s", part->name,
-                         takes_paths ? "a path or " : "", part->schemes[0].help);
-    if (takes_paths)
+                         part->open_jobs ? "a path or " : "", part->schemes[0].help);
+    if (part->open_jobs)
         return part->open_jobs(lii_slice(where, LI_Z), o->allocator, &o->queue, &o->store, err);
     return li_part_open(&part, 1, where, LI_Z, o->allocator, &o->queue, &o->store, err);
 }

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/os.h"
+#include "base/part_size.h"
 #include "base/redact.h"
 #include "engine/extend.h"
 
@@ -56,9 +57,11 @@ li_status li_engine_connect(li_engine *engine, const li_part *part, const li_end
     if (!engine || !part || (n > 0 && !endpoints))
         return lii_is_null(err, !engine ? "engine" : !part ? "part" : "endpoints");
     status = lii_engine_check_fork(engine, err);
+    if (status == LI_OK)
+        status = lii_part_check_size(part, err);
     if (status != LI_OK)
         return status;
-    if (part->size < offsetof(li_part, connect) + sizeof part->connect || !part->connect || !part->services)
+    if (!part->connect || !part->services)
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, part->name,
                          "the library \"%s\" has no service clients; use li_part_open to open a queue or a store", part->name);
     for (i = 0; i < n; i++) {

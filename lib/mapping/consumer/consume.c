@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/options.h"
+#include "base/part_size.h"
 #include "base/sha256.h"
 #include "mapping/consumer/consumer.h"
 #include "mapping/local/consumer.h"
@@ -144,7 +145,9 @@ static li_status check_arguments(const consume_call *call, li_error *err)
         return refuse("part", "an address needs a part; pass li_part_kafka(), li_part_amqp() or li_part_aws()", err);
     if (part && call->request.source.ops)
         return refuse("source", "pass either a part or a source of your own, but not both", err);
-    if (part && (part->size < offsetof(li_part, open_consumer) + sizeof part->open_consumer || !part->open_consumer))
+    if (part && lii_part_check_size(part, err) != LI_OK)
+        return LI_E_INVALID;
+    if (part && !part->open_consumer)
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_MAPPING_SOURCE, "part",
                          "the library \"%s\" has no consumer; pass li_part_kafka(), li_part_amqp() or li_part_aws()",
                          part->name);

@@ -378,8 +378,10 @@ static void expect_refusal(const li_part *part, const char *where, const char *n
 START_TEST(test_wrong_arguments_are_refused)
 {
     static const li_part storage = { .size = sizeof storage, .version = 1, .name = "tape" };
+    static const li_part truncated = { .size = offsetof(li_part, connect), .version = 1, .name = "tape" };
 
     begin(TOPIC);
+    expect_refusal(&truncated, "tape:", "orders", "sizeof(li_part)");
     expect_refusal(NULL, NULL, "", "name");
     expect_refusal(NULL, NULL, "odres", "odres");
     expect_refusal(NULL, "kafka://h:1", "orders", "needs a part");
