@@ -504,6 +504,8 @@ def limits_page():
             *fill("At a limit, new work is rejected with an error, and accepted work is kept."),
             ".Bl -tag -width Ds"]
     for _, name, standard, lowest, highest, text in rows:
+        if name == "close.callbacks":  # only the C++ destructor sets it
+            continue
         numbers = [n.strip().replace("INT32_MAX", "2147483647").replace("INT64_MAX", "9223372036854775807")
                    for n in (standard, lowest, highest)]
         numbers = [re.sub(r"INT64_C\((\d+)\)", r"\1", n) for n in numbers]

@@ -74,8 +74,8 @@ typedef struct li_record {
 typedef void (*li_destination_done)(void *user, li_status status);
 
 /* LI_DESTINATION_REAL_ACCOUNTS: the destination does not get the ARNs of account 000000000000, which therefore stay local.
- * LI_DESTINATION_CALLBACK: it uses the application's variables, as li_destination_callback_new and C++ callables do. If the
- * setting close.callbacks is 0, a closed engine puts its records into the queue instead, without using up an attempt.
+ * LI_DESTINATION_CALLBACK: it uses the application's variables, as li_destination_callback_new and C++ callables do. During the
+ * destructor of a C++ engine without workers, its records go into the queue instead, without using up an attempt.
  * li_engine_check_backends shows its li_record.error, but the API's health route does not. */
 enum { LI_DESTINATION_DURABLE = 1, LI_DESTINATION_REAL_ACCOUNTS = 2, LI_DESTINATION_CALLBACK = 4 };
 
