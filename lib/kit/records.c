@@ -45,7 +45,7 @@ __attribute__((format(printf, 2, 3))) static void warn_test_once(lii_kit *kit, c
     lii_kit_show(kit, LI_LOG_WARN, text);
 }
 
-/* Released tests look for these two sentences. The timeline has the engine's own line. Returns 0 for another kind. */
+/* The warning of a test is shorter than the engine's own line, which the timeline has. Returns 0 for another kind. */
 static int summarize_loss(const lii_loss *loss, char *text, size_t size)
 {
     if (loss->kind == LII_LOSS_MAPPING_RECORDS)

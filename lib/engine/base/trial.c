@@ -9,7 +9,7 @@
 
 enum {
     FIRST_LATER_FAULT = LI_EXPLORE_LOST_RESPONSE,
-    FIRST_FAULT_OF_0_6 = LII_EXPLORE_HTTP_ERROR,
+    FIRST_NEWEST_FAULT = LII_EXPLORE_HTTP_ERROR,
     POINT_TEXT_SIZE = 208
 };
 
@@ -149,7 +149,7 @@ static void add_waiting_scenario(li_explorer *x, lii_later_scenario *later)
 
 static int ends_with_newest_fault(const lii_scenario *scenario)
 {
-    return scenario->choices[scenario->n - 1].fault >= FIRST_FAULT_OF_0_6;
+    return scenario->choices[scenario->n - 1].fault >= FIRST_NEWEST_FAULT;
 }
 
 /* The newest faults come last, so that the others keep their share of the budget. They are at most half of the list. */

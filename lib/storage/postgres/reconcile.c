@@ -71,7 +71,7 @@ static void mark_superseded(lii_pg *q, const PGresult *result)
             "running events have lost their leases and will run again or were replaced, so their handlers are asked to stop");
 }
 
-/* Runs LII_PG_SUPERSEDED, its old form or LII_PG_FREE_STRANDED. The next poll finds the freed rows. */
+/* Runs LII_PG_SUPERSEDED or LII_PG_FREE_STRANDED. The next poll finds the freed rows. */
 static li_status compare_leases(lii_pg *q, int sql, li_error *err)
 {
     PGresult *result = NULL;
