@@ -55,7 +55,8 @@ START_TEST(test_inv_211_memory_queue_keeps_the_contract)
 {
     li_contract_queue_env env = { .open = memory_open, .close = queue_close };
 
-    EXPECT_KEPT(queue, &env, 20, " resolve survives keeps-counters acked-stays-away outcome-survives lost-starts keys-survive");
+    EXPECT_KEPT(queue, &env, 25,
+                " resolve survives keeps-counters acked-stays-away outcome-survives lost-starts keys-survive unique-keys over-limit one-owner reconnect");
 }
 END_TEST
 
@@ -108,7 +109,7 @@ START_TEST(test_rel_20_memory_store_keeps_the_contract)
 {
     li_contract_store_env env = { .open = store_open, .close = store_close };
 
-    EXPECT_KEPT(store, &env, 9, " submit survives");
+    EXPECT_KEPT(store, &env, 12, " submit survives one-owner");
 }
 END_TEST
 

@@ -99,8 +99,8 @@ START_TEST(test_rel_4_postgres_queue_keeps_the_contract)
     c.n_seeds = n_seeds;
     li_contract_queue(&c, &env);
     ck_assert_str_eq(v.failed, "");
-    ck_assert_str_eq(v.not_claimed, " at-once");
-    ck_assert_uint_eq(c.n_passed, 28);
+    ck_assert_str_eq(v.not_claimed, " at-once one-owner reconnect");
+    ck_assert_uint_eq(c.n_passed, 34);
     ck_assert_uint_eq(c.n_refused, 0);
 }
 END_TEST
@@ -161,8 +161,8 @@ START_TEST(test_rel_20_postgres_store_keeps_the_contract)
     c.n_seeds = n_seeds;
     li_contract_store(&c, &env);
     ck_assert_str_eq(v.failed, "");
-    ck_assert_str_eq(v.not_claimed, "");
-    ck_assert_uint_eq(c.n_passed, 11);
+    ck_assert_str_eq(v.not_claimed, " one-owner");
+    ck_assert_uint_eq(c.n_passed, 14);
     ck_assert_uint_eq(c.n_refused, 0);
 }
 END_TEST

@@ -44,8 +44,8 @@ static void keep_contract(uint64_t cache_bytes)
     li_contract_init(&c, NULL, note_verdict, &v);
     li_contract_queue(&c, &env);
     ck_assert_str_eq(v.failed, "");
-    ck_assert_str_eq(v.not_claimed, " at-once");
-    ck_assert_uint_eq(c.n_passed, 27);
+    ck_assert_str_eq(v.not_claimed, " at-once one-owner reconnect");
+    ck_assert_uint_eq(c.n_passed, 33);
     ck_assert_uint_eq(c.n_refused, 0);
 }
 
@@ -111,8 +111,8 @@ START_TEST(test_rel_20_sqlite_store_keeps_the_contract)
     li_contract_init(&c, NULL, note_verdict, &v);
     li_contract_store(&c, &env);
     ck_assert_str_eq(v.failed, "");
-    ck_assert_str_eq(v.not_claimed, "");
-    ck_assert_uint_eq(c.n_passed, 11);
+    ck_assert_str_eq(v.not_claimed, " one-owner");
+    ck_assert_uint_eq(c.n_passed, 14);
     ck_assert_uint_eq(c.n_refused, 0);
     env.user = (void *)(uintptr_t)"survives";
     li_contract_init(&c, "survives", note_verdict, &v);
