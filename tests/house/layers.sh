@@ -89,6 +89,7 @@ wiring trigger/declare.h
 wiring trigger/receipt.h
 wiring mapping/declare.h
 wiring backend/queue/local_queue.h
+kit backend/queue/local_queue.h
 durable engine/extend.h
 executor engine/extend.h
 samples trigger/template.h
