@@ -11,16 +11,18 @@
 static int use_of(const lii_route *route)
 {
     static const char admin_settings[] = "triggers notification limits queues functions pause resume destinations";
+    li_slice path = lii_piece(route->path, strlen(route->path));
+    li_slice operation = lii_piece(route->operation, strlen(route->operation));
     int is_settings;
 
-    if (lii_starts_with(li_z(route->path), LII_S("/_")))
-        is_settings = lii_word_place(admin_settings, ' ', lii_slice(route->operation, LI_Z)) >= 0;
+    if (lii_starts_with(path, LII_S("/_")))
+        is_settings = lii_word_place(admin_settings, ' ', operation) >= 0;
     else
-        is_settings = lii_starts_with(li_z(route->path), LII_S("/20")) &&
-                      !lii_starts_with(li_z(route->operation), LII_S("Invoke")) && !strstr(route->operation, "Durable");
+        is_settings = lii_starts_with(path, LII_S("/20")) && !lii_starts_with(operation, LII_S("Invoke")) &&
+                      !strstr(route->operation, "Durable");
     if (!is_settings)
         return strstr(route->path, "/functions/{}") ? LII_USES_FUNCTION : LII_USES_NOTHING;
-    if (strcmp(route->method, "GET") == 0 && lii_starts_with(li_z(route->path), LII_S("/_")))
+    if (strcmp(route->method, "GET") == 0 && lii_starts_with(path, LII_S("/_")))
         return LII_READS_SETTINGS;
     return LII_LOCKS_SETTINGS;
 }

@@ -12,7 +12,9 @@
 /* A connector calls it first in its open, and may then read every member of the host. */
 static inline li_status lii_host_check(const li_source_host *host, li_error *err)
 {
-    if (host->size >= offsetof(li_source_host, is_consumer) + sizeof host->is_consumer)
+    size_t last_member_size = sizeof host->is_consumer;
+
+    if (host->size >= offsetof(li_source_host, is_consumer) + last_member_size)
         return LI_OK;
     return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "host", "host->size must be sizeof(li_source_host), but is %zu",
                      host->size);
