@@ -14,6 +14,7 @@
 #include "storage/postgres/postgres.h"
 #include "support/contracts.h"
 #include "support/postgres.h"
+#include "support/queue_model.h"
 #include "support/wait.h"
 
 static pg_server server;
@@ -96,12 +97,23 @@ START_TEST(test_rel_4_postgres_queue_keeps_the_contract)
     li_contract c;
 
     li_contract_init(&c, getenv("RULE"), note_verdict, &v);
-    c.n_seeds = n_seeds;
+    c.n_seeds = 1;
     li_contract_queue(&c, &env);
     ck_assert_str_eq(v.failed, "");
     ck_assert_str_eq(v.not_claimed, " at-once one-owner reconnect");
     ck_assert_uint_eq(c.n_passed, 34);
     ck_assert_uint_eq(c.n_refused, 0);
+}
+END_TEST
+
+START_TEST(test_rel_4_postgres_queue_passes_the_long_sequences_of_all_seeds)
+{
+    lives w = { 0 };
+    li_contract_queue_env env = {
+        .open = queue_begin, .reopen_after_crash = queue_crash, .close = queue_end, .user = &w
+    };
+
+    expect_long_sequences_to_pass(&env);
 }
 END_TEST
 
@@ -601,6 +613,7 @@ Suite *suite_postgres(void)
     tcase_add_unchecked_fixture(tcase, begin, end);
     tcase_set_timeout(tcase, 120);
     tcase_add_test(tcase, test_rel_4_postgres_queue_keeps_the_contract);
+    tcase_add_test(tcase, test_rel_4_postgres_queue_passes_the_long_sequences_of_all_seeds);
     tcase_add_loop_test(tcase, test_postgres_queue_keeps_the_rules_for_jobs, 0, 2);
     tcase_add_test(tcase, test_rel_20_postgres_store_keeps_the_contract);
     tcase_add_test(tcase, test_rel_15_hosts_that_share_a_queue_keep_the_contract);

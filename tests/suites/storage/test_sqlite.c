@@ -7,6 +7,7 @@
 #include "contract/mutants.h"
 #include "support/contracts.h"
 #include "support/place.h"
+#include "support/queue_model.h"
 
 static li_status env_open(void *user, li_queue *queue)
 {
@@ -42,11 +43,13 @@ static void keep_contract(uint64_t cache_bytes)
 
     here.cache_bytes = cache_bytes;
     li_contract_init(&c, NULL, note_verdict, &v);
+    c.n_seeds = 1;
     li_contract_queue(&c, &env);
     ck_assert_str_eq(v.failed, "");
     ck_assert_str_eq(v.not_claimed, " at-once one-owner reconnect");
     ck_assert_uint_eq(c.n_passed, 33);
     ck_assert_uint_eq(c.n_refused, 0);
+    expect_long_sequences_to_pass(&env);
 }
 
 START_TEST(test_rel_4_sqlite_queue_keeps_the_contract)
