@@ -24,7 +24,7 @@ from urllib.parse import quote
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1] / "integration"))
 from database import database  # noqa: E402
-from serve import serve  # noqa: E402
+from serve import BUILD, serve  # noqa: E402
 
 FUNCTIONS, MAPPINGS, LAYER = "/2015-03-31/functions", "/2015-03-31/event-source-mappings", "/2018-10-31/layers/words/versions"
 BOOTSTRAP = """#!/bin/sh
@@ -174,6 +174,8 @@ def read_folders(tmp):
 def read_database(tmp):
     with database() as db:
         subprocess.run([f"{db.programs}/psql", "-qX", "-v", "ON_ERROR_STOP=1", "-o", tmp / "restored", "-d", db.uri(), "-f", HERE / "database.sql"], check=True)
+        exported = subprocess.run([f"{BUILD}/lambdainvoke", "queue", "export", db.uri()], check=True, stdout=subprocess.PIPE).stdout
+        assert len(exported.splitlines()) == 27, "the export of tables that are not migrated has lost rows"
         with start("--queue", db.uri()) as server:
             finish(server, json.loads((HERE / "answers.json").read_text())["database"])
     print("the database of 0.2 opens, and its work is finished")
