@@ -171,6 +171,23 @@ static const char *line_of(const reader *r, size_t number, size_t *len)
     return line;
 }
 
+/* libyaml gives an error of the encoding no line, but an offset. */
+static int fail_to_decode(reader *r, const yaml_parser_t *parser)
+{
+    const char *at = r->text + parser->problem_offset;
+    const char *line = r->text;
+    unsigned number = 1;
+
+    for (const char *c = r->text; c < at && c < r->end; c++) {
+        if (*c != '\n')
+            continue;
+        line = c + 1;
+        number++;
+    }
+    return fail(r, number, (unsigned)(at - line) + 1,
+                lii_tree_format(r->tree, "invalid YAML: %s; save the template as UTF-8 text", parser->problem));
+}
+
 static int fail_to_parse(reader *r, const yaml_parser_t *parser)
 {
     const char *problem = parser->problem ? parser->problem : "?";
@@ -184,6 +201,8 @@ static int fail_to_parse(reader *r, const yaml_parser_t *parser)
 
     if (parser->error == YAML_MEMORY_ERROR)
         lii_tree_end(r->tree, LI_E_NOMEM);
+    if (parser->error == YAML_READER_ERROR)
+        return fail_to_decode(r, parser);
     for (i = 0; i < 2 && i <= number; i++) {
         line = line_of(r, number - i, &len);
         why = look_at_line(line, len, i > 0, &at);

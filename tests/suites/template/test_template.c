@@ -100,6 +100,7 @@ static const struct wrong {
     { "Resources:\n  A: b: c\n",
       "2:7: invalid YAML: mapping values are not allowed in this context; check the indentation, and quote strings that contain \": \"" },
     { "\x01\x02", "1:1: invalid YAML: " },
+    { "Resources:\n  A: caf\xe9 x\n", "2:10: invalid YAML: invalid trailing UTF-8 octet; save the template as UTF-8 text" },
     { "{\"Resources\": {\"A\": }}", "1:21: invalid JSON: " },
     { "// orders\n{\"Resources\": {}}", "1:1: invalid JSON: JSON does not allow comments" },
     { "\n/* orders: all */\n{\"Resources\": {}}", "2:1: invalid JSON: JSON does not allow comments" },
