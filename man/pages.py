@@ -461,10 +461,10 @@ def map_page(headers):
              *fill("Everything that can grow has a limit, which lambdainvoke-limits(7) lists. At a limit, new work is rejected with an "
              "error, and accepted work is kept."),
              ".Ss Compatibility", *fill("A program, script or template that follows the README, the guides and the manual pages of the "
-             "last release keeps working, and a linked program keeps running. The exception is a change from which users gain, such as a "
-             "safer default. The changelog has an upgrade step for each. Anything that those pages do not show may change, including the "
+             "previous release keeps working, and a linked program keeps running. The exception is a change from which users gain, such as a "
+             "safer default, or the removal of a superseded or unsafe function. The changelog has an upgrade step for each. Anything that those pages do not show may change, including the "
              "wording of messages that do not copy AWS. Upgrade the core and the optional libraries together."), ".Pp",
-             *fill("The stored data of every release keeps opening, unchanged or through a migration. A new process and one of the last "
+             *fill("The stored data of every release keeps opening, unchanged or through a migration. A new process and one of the previous "
              "release can share a database during a rollout. The guide upgrading.md has the steps."),
              *sorted_functions({header.topic: header for header in headers}),
              ".Sh EXAMPLES", *literal(read("examples", "minimal", "minimal.c")), ".Sh SEE ALSO", ".Xr lambdainvoke 1 ,",

@@ -99,7 +99,7 @@ EOT
         case $static$n in OFF0 | ON[!0]) fail "static is $static, and the program has $n of the shared libraries" ;; esac
     done
     cmake -S "$tmp" -B "$tmp/none" -DCMAKE_PREFIX_PATH="$tmp/b" -Dpart=tape >"$tmp/log" 2>&1 && fail 'there is a part tape'
-    tr -s ' \n' '  ' <"$tmp/log" | grep -q 'the part tape of lambdainvoke is not in' || { cat "$tmp/log"; fail 'the missing part is not named'; }
+    tr -s ' \n' '  ' <"$tmp/log" | grep -q 'the optional library tape of lambdainvoke is not in' || { cat "$tmp/log"; fail 'the missing part is not named'; }
     said="$said and CMake"
 else
     echo 'skipped: CMake or a C++ compiler is missing: make all-deps'
