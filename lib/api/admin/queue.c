@@ -94,9 +94,15 @@ static li_local_queue *find_queue(lii_request *request)
     return queue;
 }
 
+typedef struct listing {
+    lii_json_writer *w;
+    int is_fifo;
+} listing;
+
 static void write_message(void *user, const li_local_message *m)
 {
-    lii_json_writer *w = user;
+    const listing *l = user;
+    lii_json_writer *w = l->w;
     char id[LI_ID_TEXT_SIZE], number[24];
     size_t i;
 
@@ -104,6 +110,12 @@ static void write_message(void *user, const li_local_message *m)
     lii_json_open(w, '{');
     lii_json_member_string(w, "MessageId", id, LI_Z);
     lii_json_member_string(w, "Body", m->body, m->body_len);
+    for (i = m->n_attributes + m->n_system; l->is_fifo && i-- > m->n_attributes;)       /* clients read these two outside Attributes too */
+        if (lii_slice_is(m->attributes[i].name, "MessageGroupId")) {
+            lii_json_member_string(w, "MessageGroupId", m->attributes[i].value.ptr, m->attributes[i].value.len);
+            lii_json_member_u64(w, "ApproximateReceiveCount", m->receive_count);
+            break;
+        }
     lii_json_key(w, "Attributes");
     lii_json_open(w, '{');
     snprintf(number, sizeof number, "%llu", (unsigned long long)m->sent_ms);
@@ -129,11 +141,13 @@ static void get_messages(lii_request *request)
 {
     li_local_queue *queue = find_queue(request);
     lii_json_writer w;
+    listing l = { &w, 0 };
 
     if (!queue)
         return;
+    l.is_fifo = li_local_queue_is_fifo(queue);
     lii_reply_list(request, &w, "Messages");
-    li_local_queue_peek_each(queue, MESSAGES_SHOWN, write_message, &w);
+    li_local_queue_peek_each(queue, MESSAGES_SHOWN, write_message, &l);
     lii_json_close(&w, ']');
     lii_json_close(&w, '}');
     lii_reply(request, 200);

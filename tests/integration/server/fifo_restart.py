@@ -26,7 +26,7 @@ def send(sqs, body, **more):
 
 
 def contents(host):
-    return [(message["Body"], int(message["Attributes"]["ApproximateReceiveCount"])) for message in host.messages("q.fifo")]
+    return [(message["Body"], message["ApproximateReceiveCount"]) for message in host.messages("q.fifo")]
 
 
 def attributes(sqs):

@@ -172,10 +172,6 @@ def finish(server, written):
     """Everything is still there, whatever was waiting runs once, and no step of an execution is repeated."""
     Path(os.environ["LEDGER"]).write_text("")
     for path, old in written["answers"].items():
-        for message in old["Messages"] if path.endswith(".fifo/messages") else []:
-            # The release repeated these two beside Attributes, where they are still compared.
-            message.pop("MessageGroupId", None)
-            message.pop("ApproximateReceiveCount", None)
         assert_contains(old, ask(server, "GET", path), path)
     sleeps, asks = written["runs"]["sleeps"], written["runs"]["asks"]
     callback = next(e["CallbackStartedDetails"]["CallbackId"] for e in written["answers"][history(asks)]["Events"] if e["EventType"] == "CallbackStarted")
