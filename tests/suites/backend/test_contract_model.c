@@ -577,7 +577,7 @@ START_TEST(test_esm_360_a_polled_queue_whose_event_is_an_array_keeps_the_contrac
 
     li_contract_source(&c, &planted_source_env);
     ck_assert_str_eq(failure, "");
-    ck_assert_uint_eq(c.n_passed, 10);
+    ck_assert_uint_eq(c.n_passed, 11);
 }
 END_TEST
 
