@@ -411,10 +411,11 @@ static li_status open_uri(li_slice uri, const li_allocator *allocator, li_queue 
     return LI_OK;
 }
 
-/* A visit does not upgrade the tables, because a command must not change what running programs depend on. */
+/* A visit does not upgrade the tables, because a command must not change what running programs depend on.
+ * It runs no job, so it needs nothing that the last migrations have added. */
 static li_status begin_visit(lii_pg *q, li_error *err)
 {
-    if (q->version < LII_PG_SCHEMA)
+    if (q->version < LII_PG_VISITABLE)
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_NONE, NULL,
                          "the tables have the old schema version %d; start a newer program to upgrade them, or run the "
                          "SQL of: lambdainvoke queue schema",

@@ -59,6 +59,7 @@
 enum {
     LII_PG_SCHEMA = 7,       /* the current version of the schema */
     LII_PG_OLDEST = 7,       /* the lowest version of the hosts that may share these tables */
+    LII_PG_VISITABLE = 5,    /* the first version that has all that `lambdainvoke jobs` needs */
     LII_PG_HAS_MESSAGES = 3, /* the first version with tables for the messages of local queues */
     LII_PG_HOST_SHIFT = 40,  /* the host's number begins at this bit of a lease */
     LII_PG_BATCH = 4096,     /* the limit for events, and for changes, in one transaction */
@@ -369,7 +370,7 @@ struct lii_pg {
         atomic_ullong dead_rows;
         atomic_ullong snapshot_s;
     } told;
-    int version;                /* of the tables at open; only an export goes on if it is below LII_PG_SCHEMA */
+    int version; /* of the tables at open; only an export or a visit goes on if it is below LII_PG_SCHEMA */
     int has_powerless_triggers; /* their functions belong to a role that may not write the tables */
     uint64_t owner; /* our row in the table `batch` at open; it owns the rows that this host keeps in memory */
 
