@@ -44,7 +44,7 @@ static void long_chains_need_allow_recursion()
     jobs.redrive(jobs.failed()[0].id);
     jobs.run();
     assert(n_runs == 100);
-    expect_error("not found", [&] { jobs.allow_recursion("typo"); });
+    expect_error("there is no function", [&] { jobs.allow_recursion("typo"); });
 }
 
 static void retry_all_reports_each_job()
