@@ -73,11 +73,7 @@ li_status li_jobs_open(li_engine **engine, const li_part *part, const char *wher
     status = li_engine_new(&opened, &o, err);
     if (status != LI_OK)
         return status;
-    status = lii_engine_set_job_defaults(opened, err);
-    if (status != LI_OK) {
-        li_engine_free(opened);
-        return status;
-    }
+    lii_engine_set_job_defaults(opened);
     *engine = opened;
     return LI_OK;
 }

@@ -34,7 +34,7 @@ typedef struct li_engine_options {
     const li_allocator *allocator;  /* borrowed for the engine's life; NULL: malloc */
     li_clock *clock;                /* borrowed for the engine's life; NULL: a real clock of its own */
     const li_logger *logger;        /* borrowed for the engine's life; NULL: only lost work is printed (log.h) */
-    const li_codec *codec;          /* borrowed for the engine's life; NULL: none */
+    const li_codec *codec;          /* borrowed for the engine's life; NULL: li_codec_builtin() */
     li_queue queue;                 /* taken, also on failure; ops NULL: a queue in memory */
     li_retry_policy retry;          /* taken, also on failure; ops NULL: AWS's policy */
     li_metrics_sink metrics;        /* taken, also on failure; ops NULL: none */

@@ -72,17 +72,15 @@ class engine
         start(workers);
     }
 
-    /* Creates an engine on this storage, with Lambda's retries and timeout. open_jobs has defaults that suit a job queue
-     * better. It keeps the last 10,000 failed events. It has the system clock, unless options.clock is set, and runs
-     * nothing until you call start() or run(). */
+    /* Creates an engine on this storage, as li_engine_new does. It has Lambda's retries and timeout; those of open_jobs
+     * suit a job queue better. It has the system clock, unless options.clock is set, and runs nothing until you call
+     * start() or run(). */
     explicit engine(storage events, li_engine_options options = LI_ENGINE_OPTIONS_INIT)
         : engine(std::make_shared<internal::lifetime>())
     {
         options.queue = std::exchange(events.queue_, {});
         options.store = std::exchange(events.store_, {});
         make(options);
-        set("failed.events", 10000);
-        set("async.throttle_wake", 2);
     }
 
     /* Waits for running handlers, which may still use this object. With workers, it also waits for open responders until
@@ -106,7 +104,6 @@ class engine
     engine &operator=(engine &&other) noexcept
     {
         life_.swap(other.life_);
-        std::swap(timeout_ms_, other.timeout_ms_);
         return *this;
     }
 
@@ -115,9 +112,7 @@ class engine
      * handlers of other forms. A template's function keeps its settings, and any other gets the defaults. */
     template <class Handler> function_handle function(const std::string &name, Handler handler)
     {
-        const li_function_spec spec = bind(name, std::move(handler), function_spec());
-        internal::checked(li_function_add_with, get(), &spec);
-        return function(name);
+        return function(name, std::move(handler), function_spec());
     }
 
     /* Finds a function. This and the other lookups throw for a wrong name, with the names that exist. */
@@ -126,19 +121,20 @@ class engine
         return { get(), name };
     }
 
-    /* The default settings of a function. The timeout is one hour after open_jobs, and otherwise 3 seconds. */
+    /* The default settings of a function. Its timeout is 0, which means an hour in a job queue and otherwise 3 seconds. */
     li_function_spec function_spec() const noexcept
     {
-        li_function_spec spec = LI_FUNCTION_SPEC_INIT;
-        spec.timeout_ms = timeout_ms_.value_or(spec.timeout_ms);
-        return spec;
+        return LI_FUNCTION_SPEC_INIT;
     }
 
-    /* Registers a callable, and replaces all of the function's settings. Begin with function_spec(). */
+    /* Registers a callable with these settings. Begin with function_spec(). A template's function keeps its own
+     * settings, except for a timeout that spec gives. */
     template <class Handler> function_handle function(const std::string &name, Handler handler, li_function_spec spec)
     {
         spec = bind(name, std::move(handler), spec);
-        internal::checked(li_function_register, get(), &spec, nullptr);
+        internal::checked(li_function_add_with, get(), &spec);
+        if (spec.timeout_ms > 0)
+            override_timeout(name, spec.timeout_ms);
         return function(name);
     }
 
@@ -146,8 +142,10 @@ class engine
     template <class Handler>
     function_handle function(const std::string &name, Handler handler, std::chrono::milliseconds timeout)
     {
-        li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+        li_function_spec spec = function_spec();
         spec.timeout_ms = static_cast<uint32_t>(std::min<uint64_t>(internal::milliseconds(timeout), UINT32_MAX));
+        if (spec.timeout_ms == 0)
+            throw error(LI_E_VALIDATION, "the timeout of " + name + " must be at least 1 millisecond");
         return function(name, std::move(handler), spec);
     }
 
@@ -820,10 +818,22 @@ class engine
         : engine(std::make_shared<internal::lifetime>())
     {
         life_->logger = std::move(warnings);
-        timeout_ms_ = LI_JOBS_TIMEOUT_MS;
         if (where.find('\0') != where.npos)
             throw error(LI_E_INVALID, "the location of a job queue must not contain NUL");
         internal::checked(li_jobs_open, &life_->plain, part, where.c_str(), life_->logger.get(), &options);
+    }
+
+    /* li_function_add_with leaves the settings of a template's function alone. */
+    void override_timeout(const std::string &name, uint32_t timeout_ms)
+    {
+        li_resource found = LI_RESOURCE_INIT;
+        internal::checked(li_resource_find, get(), LI_RESOURCE_FUNCTION, name.c_str(), &found);
+        if (!found.is_declared)
+            return;
+        li_function_spec spec = function_spec();
+        spec.name = li_z(found.name);
+        spec.timeout_ms = timeout_ms;
+        internal::checked(li_function_update, get(), &spec, LI_FUNCTION_SET_TIMEOUT);
     }
 
     bool is_test() const noexcept
@@ -865,7 +875,6 @@ class engine
     }
 
     internal::shared_lifetime life_; /* null after a move */
-    std::optional<uint32_t> timeout_ms_;
 };
 
 /* Opens or creates a job queue with the defaults of jobs.h. It runs nothing until you call start() or run().

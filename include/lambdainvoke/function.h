@@ -95,7 +95,7 @@ typedef struct li_function_spec {
     void *user;                    /* handed to all three */
     const li_executor *executor;   /* instead of the handlers; copied; NULL: none */
     int64_t reserved_concurrency;  /* 0 and more, or LI_UNRESERVED: none; read from the store: as it was set */
-    uint32_t timeout_ms;           /* 1..limits.timeout_max_ms; default 3000 */
+    uint32_t timeout_ms;           /* up to limits.timeout_max_ms; 0: the engine's default, which is 3 seconds, or an hour in a job queue */
     uint32_t memory_mb;            /* 128..10240; default 128 (reported, not enforced in process) */
     int32_t run_on;                /* LI_RUN_* */
     uint32_t flags;                /* LI_FUNCTION_* */
@@ -108,7 +108,7 @@ typedef struct li_function_spec {
 } li_function_spec;
 #define LI_FUNCTION_SPEC_INIT                                                                          \
     { sizeof(li_function_spec), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, NULL, NULL, NULL,  \
-      NULL, NULL, LI_UNRESERVED, 3000u, 128u, LI_RUN_INLINE, 0u, 0, 0, 0, 0u, { NULL, 0 }, NULL }
+      NULL, NULL, LI_UNRESERVED, 0u, 128u, LI_RUN_INLINE, 0u, 0, 0, 0, 0u, { NULL, 0 }, NULL }
 LI_API li_status li_function_spec_init(li_function_spec *spec, size_t size);
 
 /* Make a function, or change all of it when one of this name exists (running invocations finish on the old code; waiting

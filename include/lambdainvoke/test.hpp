@@ -134,10 +134,6 @@ struct test_access {
         life->plain = owned.release();
         return engine(std::move(life));
     }
-    static void use_job_timeout(engine &test) noexcept
-    {
-        test.timeout_ms_ = LI_JOBS_TIMEOUT_MS;
-    }
     static lifetime::use use(const engine &test) noexcept
     {
         return lifetime::use(test.life_.get());
@@ -173,7 +169,6 @@ class test : public engine
     test &use_job_defaults()
     {
         internal::checked(li_test_use, get(), LI_TEST_JOB_DEFAULTS);
-        internal::test_access::use_job_timeout(*this);
         return *this;
     }
 

@@ -1,4 +1,4 @@
-/* codec.c - the library's own hashes, for embedders that have none to give to an engine. */
+/* codec.c - the library's own hashes, which an engine uses unless its options give others. */
 #include <lambdainvoke/engine.h>
 
 #include "base/md5.h"

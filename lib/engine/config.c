@@ -215,6 +215,16 @@ void lii_config_init(lii_config *config)
         atomic_init(field(config, &rows[i]), rows[i].standard);
 }
 
+void lii_config_store(lii_config *config, const char *name, int64_t value)
+{
+    atomic_store(field(config, find(name)), value);
+}
+
+void lii_config_reset(lii_config *config, const char *name)
+{
+    lii_config_store(config, name, find(name)->standard);
+}
+
 const atomic_llong *lii_engine_setting(li_engine *engine, const char *name)
 {
     return field(&engine->config, find(name));
@@ -311,8 +321,6 @@ li_status li_config_set(li_engine *engine, const char *name, int64_t value, li_e
     lii_settings_begin(engine);          /* what was checked against the old value is there when it is written */
     status = set(engine, row, value, err);
     lii_settings_end(engine);
-    if (status == LI_OK && strncmp(name, "delivery.", strlen("delivery.")) == 0)
-        atomic_store(&engine->has_delivery_settings, 1);
     if (value == 0 && strcmp(name, "poll.registered_only") == 0)
         lii_poll_review_unwanted(engine);
     lii_offers_review(engine);           /* for poll.ahead */

@@ -347,8 +347,10 @@ static li_status start_parts(li_engine *engine, li_engine_options *o, li_error *
     lii_random_seed(&engine->random.random, engine->seed);
     engine->id_stream = engine->seed ^ UINT64_C(0x6A09E667F3BCC909);
     status = take_backends(engine, o, err);
-    if (status == LI_OK)
-        status = open_backends(engine, o->seed == 0, err);
+    if (status != LI_OK)
+        return status;
+    lii_engine_set_storage_defaults(engine);
+    status = open_backends(engine, o->seed == 0, err);
     lii_loss_flush(engine); /* the queue may have found damaged events, and a failed engine gets no other chance */
     return status;
 }
@@ -414,7 +416,7 @@ li_status lii_engine_new(li_engine **out, const li_engine_options *options, cons
     engine->serial = lii_serial_next();
     lii_fault_gate(engine, &allocator);
     engine->logger = o.logger;
-    engine->codec = o.codec;
+    engine->codec = o.codec ? o.codec : li_codec_builtin();
     engine->zones = o.zones;
     lii_config_init(&engine->config);
     engine->slot_users = &lii_lane_slot_users;

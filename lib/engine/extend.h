@@ -46,7 +46,7 @@ typedef enum lii_stage {
 lii_stage lii_engine_stage(const li_engine *engine);
 void lii_engine_note_prune(li_engine *engine);
 const atomic_llong *lii_engine_setting(li_engine *engine, const char *name);   /* for hot paths, instead of li_config_get; the name must exist */
-const li_codec *lii_engine_codec(const li_engine *engine);               /* may be NULL */
+const li_codec *lii_engine_codec(const li_engine *engine);
 li_zones *lii_engine_zones(const li_engine *engine);                     /* may be NULL */
 /* Gets the timeout of a function, and whether it is bound to "poll:". is_poll may be NULL. LI_E_NOT_FOUND: it cannot be invoked, because it
  * does not exist or has no handler yet. */

@@ -232,8 +232,6 @@ static lii_kit *kit_new(li_engine_options *options)
     options->logger = &kit->logger;
     if (!options->clock)
         options->clock = kit->own_clock;
-    if (!options->codec)
-        options->codec = li_codec_builtin();
     return kit;
 }
 
@@ -249,7 +247,7 @@ static li_status equip_engine(lii_kit *kit, li_error *err)
     status = li_config_set(engine, "history.bytes", HISTORY_BYTES, err);
     if (status == LI_OK)
         status = li_config_set(engine, "history.payload_bytes", HISTORY_PAYLOAD_BYTES, err);
-    if (status == LI_OK)
+    if (status == LI_OK && !lii_engine_is_durable(engine))
         status = li_config_set(engine, "failed.events", FAILED_EVENTS, err);
     if (status == LI_OK)
         status = li_services_add(engine, err);
@@ -299,7 +297,8 @@ static li_status use_job_defaults(li_engine *test, li_error *err)
     if (has_function)
         return lii_error(err, LI_E_STATE, LI_DETAIL_NONE, "flags",
                          "the test has a function already; ask for the job defaults before you add one");
-    return lii_engine_set_job_defaults(test, err);
+    lii_engine_set_job_defaults(test);
+    return LI_OK;
 }
 
 li_status li_test_use(li_engine *test, uint32_t flags, li_error *err)

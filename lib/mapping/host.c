@@ -235,7 +235,7 @@ void lii_mapping_host(li_mapping *m)
     h->position_put = lii_position_put;
     h->region = li_engine_get_region(m->engine);
     h->source_arn = m->info.source_arn;
-    h->md5 = codec ? codec->md5 : NULL;
+    h->md5 = codec->md5;
     h->host = m;
     h->state = host_state;
     h->uuid = m->info.uuid;

@@ -178,11 +178,12 @@ static li_status make_engine(server *s, generation *g, int is_rehearsal, li_erro
     options.account = li_z(s->context.options.account);
     options.region = li_z(s->context.options.region);
     options.logger = log_of_engine();
-    options.codec = li_codec_builtin();
     status = is_rehearsal ? stored_copy(&s->context, &options.store, err) : open_data(s, &options, err);
     g->store = options.store;
     if (status == LI_OK)
         status = li_engine_new(&g->engine, &options, err);
+    if (status == LI_OK)
+        li_private_engine_imitate_lambda(g->engine);
     if (status == LI_OK && !is_rehearsal)
         invocation_log_attach(&s->context, g->engine);
     if (status == LI_OK && s->context.options.keeps_going)

@@ -169,7 +169,7 @@ static lii_scope scope_of(names *n)
     const li_codec *codec = lii_engine_codec(n->t->engine);
     lii_scope scope = { find_name, n, NULL };
 
-    scope.md5 = codec ? codec->md5 : NULL;
+    scope.md5 = codec->md5;
     return scope;
 }
 

@@ -1,5 +1,4 @@
 /* function.c - the calls of lambdainvoke/wiring.h that give a function its handler and its settings. */
-#include <lambdainvoke/jobs.h>
 #include <stdlib.h>
 
 #include "base/format/variables.h"
@@ -77,20 +76,11 @@ li_status li_function_add_with(li_engine *engine, const li_function_spec *given,
     return add_with_twin(engine, declared.name, name, &spec, err);
 }
 
-static li_function_spec default_function_spec(const li_engine *engine, const char *name)
+li_status li_function_add(li_engine *engine, const char *name, li_handler handler, void *user, li_error *err)
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
 
     spec.name = li_z(name);
-    if (engine && lii_engine_gives_job_timeout(engine))
-        spec.timeout_ms = LI_JOBS_TIMEOUT_MS;
-    return spec;
-}
-
-li_status li_function_add(li_engine *engine, const char *name, li_handler handler, void *user, li_error *err)
-{
-    li_function_spec spec = default_function_spec(engine, name);
-
     spec.handler = handler;
     spec.user = user;
     return li_function_add_with(engine, &spec, err);
@@ -120,7 +110,7 @@ static void record_binding_free(void *user)
 li_status li_function_add_records(li_engine *engine, const char *name, li_record_handler handler, void *user,
                                   li_error *err)
 {
-    li_function_spec spec = default_function_spec(engine, name);
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     record_binding *binding;
 
     if (!engine || !handler)
@@ -129,6 +119,7 @@ li_status li_function_add_records(li_engine *engine, const char *name, li_record
     if (!binding)
         return lii_no_memory(err, "a function");
     *binding = (record_binding){ handler, user, lii_engine_allocator(engine) };
+    spec.name = li_z(name);
     spec.handler = run_records;
     spec.user = binding;
     spec.release = record_binding_free;
@@ -186,6 +177,9 @@ static li_status check_option_arguments(int32_t which, int64_t number, const cha
     if (takes_target ? !target || number != 0 : target != NULL)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "target", "the option %s needs %s", name,
                          takes_target ? "a target, and the number 0" : "a number, and NULL as the target");
+    if (which == LI_OPTION_TIMEOUT_MS && number < 1)
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_TIMEOUT, "timeout_ms",
+                         "timeout_ms must be at least 1, but is %lld", (long long)number);
     if (which >= LI_OPTION_BACKOFF_MS && number < 0)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "number", "the option %s must be 0 or more, but is %lld",
                          name, (long long)number);

@@ -51,6 +51,10 @@ LI_API li_status li_private_engine_feed(li_engine *engine, const li_private_feed
  * before the engine runs. */
 LI_API void li_private_engine_await_code(li_engine *engine);
 
+/* Give a stored engine Lambda's rules. It still keeps failed events and waiting records. Call it right after
+ * li_engine_new. */
+LI_API void li_private_engine_imitate_lambda(li_engine *engine);
+
 /* An invocation that has ended. Its texts live during the callback. */
 typedef struct li_private_invocation {
     li_id id;

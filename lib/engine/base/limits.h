@@ -90,9 +90,9 @@
     X(outcomes, "outcomes.events", 1024, 0, 10000000, "number of accepted events whose outcome is remembered")                            \
     X(outcome_payload_bytes, "outcomes.payload_bytes", 4194304, 0, INT64_MAX,                                                             \
       "maximum total size of the failed events' payloads that are stored for redrive")                                                    \
-    X(failed_events, "failed.events", 0, 0, 10000000,                                                                                     \
+    X(failed_events, "failed.events", 0, 0, INT64_MAX,                                                                                    \
       "number of failed events that are kept in the store, to be listed, redriven or discarded; the oldest go first; 0: none")            \
-    X(failed_bytes, "failed.bytes", 1073741824, 0, INT64_MAX / 2, "maximum total payload size of the failed events in the store")         \
+    X(failed_bytes, "failed.bytes", 1073741824, 0, INT64_MAX, "total payload size of the failed events above which the oldest are discarded")         \
     X(outcome_records, "outcomes.records", 0, 0, 1, "1: create an invocation record for every event, even without a destination")         \
     X(history_bytes, "history.bytes", 0, 0, INT64_C(17179869184),                                                                         \
       "memory for the history of invocations and their logs; the function that uses the most loses its oldest entries first; 0: no history (lambdainvoked: 16 MB)") \
@@ -122,6 +122,9 @@ typedef struct lii_config {
 } lii_config;
 
 void lii_config_init(lii_config *config);
+/* Change a default of a new engine, without the checks of li_config_set. The setting must exist. */
+void lii_config_store(lii_config *config, const char *name, int64_t value);
+void lii_config_reset(lii_config *config, const char *name);
 
 /* Read one setting: LII_CONFIG(engine, depth). */
 #define LII_CONFIG(engine, field) (atomic_load_explicit(&(engine)->config.field, memory_order_relaxed))

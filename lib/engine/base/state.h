@@ -82,7 +82,6 @@ struct li_engine {
     atomic_int phase;            /* LII_PHASE_*; changed under lock */
     atomic_int is_threaded;
     atomic_int is_isolating;     /* event/suspects.c: one event is to run alone, so no other starts; changed under lock */
-    atomic_int has_delivery_settings; /* event/undelivered.c: one of delivery.* has been set */
     atomic_int has_priorities;   /* event/priority.c, invocation/poll.c: a function has had a priority; set under lock */
     void *queue;
 
@@ -90,7 +89,9 @@ struct li_engine {
     li_allocator inner;          /* as given */
     int32_t owns_clock;
     int32_t is_virtual;
-    int32_t has_job_defaults;    /* job_defaults.c, before the first function is added */
+    int32_t keeps_records;       /* defaults.c sets these three before the first function is added */
+    int32_t keeps_work;
+    int32_t has_job_defaults;
     int32_t awaits_code;         /* li_private_engine_await_code */
     li_zones *zones;             /* may be NULL */
     li_queue_ops queue_ops;

@@ -137,7 +137,7 @@ static inline int lii_has_too_many_stuck_locked(const li_function *function)
 {
     enum { STUCK_MOST = 8 };
 
-    return function->locked.n_stuck >= STUCK_MOST && function->engine->has_job_defaults;
+    return function->locked.n_stuck >= STUCK_MOST && function->engine->keeps_work;
 }
 
 /* ---- stalls.c */

@@ -2,7 +2,8 @@
  * records (undelivered.c), triggers and mappings all use it, so that the settings delivery.*, the destination's backlog,
  * the fault plan and the health check treat their records alike. extend.h has the interface.
  *
- * A call makes one attempt. With delivery.queued, it then hands a refused record to the engine's queue. The owner
+ * A call makes one attempt. With delivery.queued, it then hands a refused record to the engine's queue. An engine that
+ * keeps records also does so with any record that another engine would discard. The owner
  * starts any further attempt, because each has something else to keep meanwhile: a lease, a queue entry or a shard. */
 #include <stdio.h>
 
@@ -89,18 +90,20 @@ static int is_transient(li_status status)
 
 static int has_attempts_left(const li_engine *engine, uint32_t n_attempts)
 {
-    if (lii_undelivered_is_default(engine))
-        return n_attempts < LII_QUEUED_ATTEMPTS;
     return n_attempts < LII_CONFIG(engine, delivery_attempts);
 }
 
-static uint64_t wait_after(const li_engine *engine, li_status status, uint32_t n_attempts)
+static uint64_t wait_after(const li_engine *engine, uint32_t n_attempts)
 {
-    uint64_t first_ms = (uint64_t)LII_CONFIG(engine, delivery_wait_ms);
+    return lii_backoff((uint64_t)LII_CONFIG(engine, delivery_wait_ms), WAIT_MAX_MS, n_attempts - 1);
+}
 
-    if (lii_undelivered_is_default(engine) && is_transient(status))
-        first_ms = LII_QUEUED_WAIT_MS;
-    return lii_backoff(first_ms, WAIT_MAX_MS, n_attempts - 1);
+/* Whether a refused record waits until it is taken. Only the program's own callback can ask for its deletion. */
+static int is_kept(const lii_sending *s)
+{
+    int is_unwanted = s->is_callback && s->obstacle == LII_OBSTACLE_NONE && s->status == LI_E_INVALID;
+
+    return s->engine->keeps_records && !is_unwanted;
 }
 
 /* Without delivery.queued, a destination that does not exist is a permanent refusal. */
@@ -108,7 +111,7 @@ static int is_retried_from_queue(const lii_sending *s)
 {
     if (s->obstacle == LII_OBSTACLE_MISSING && !is_transient(s->status))
         return s->owner->is_queue || LII_CONFIG(s->engine, delivery_queued);
-    return (s->owner->is_queue || lii_undelivered_is_on(s->engine)) && is_transient(s->status);
+    return (s->owner->is_queue || LII_CONFIG(s->engine, delivery_queued)) && is_transient(s->status);
 }
 
 static int is_retried_from_memory(const lii_sending *s)
@@ -187,8 +190,8 @@ static void note_put(lii_target_entry *entry, li_status status, uint32_t n_attem
         failure.detail = error;
         failure.is_of_callback = 1;
     }
-    if (n_attempts > 0 && has_attempts_left(engine, n_attempts) && is_transient(status))
-        failure.again_ms = wait_after(engine, status, n_attempts);
+    if (n_attempts > 0 && (engine->keeps_records || has_attempts_left(engine, n_attempts)) && is_transient(status))
+        failure.again_ms = wait_after(engine, n_attempts);
     lii_outage_report(&entry->outage, LII_METHOD_PUT, &failure);
 }
 
@@ -378,8 +381,10 @@ static void attempt_failed(lii_sending *s)
         return;
     }
     s->n_attempts++;
-    s->wait_ms = wait_after(s->engine, s->status, s->n_attempts);
+    s->wait_ms = wait_after(s->engine, s->n_attempts);
     is_retried = is_for_queue ? has_attempts_left(s->engine, s->n_attempts) : is_retried_from_memory(s);
+    if (is_kept(s) && (!is_retried || LII_CONFIG(s->engine, delivery_queued)))
+        is_retried = is_for_queue = 1;
     if (!is_retried)
         s->owner->done(s, LII_SEND_DISCARDED);
     else if (is_for_queue && !s->owner->is_queue)

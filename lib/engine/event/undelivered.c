@@ -24,9 +24,8 @@
 #define LANE_PREFIX LANE_FAMILY ":"
 
 enum {
-    BUSY_WAIT_MS = 1000,        /* after an error of the queue, or while the destination's backlog is full */
-    MISSING_WAIT_MS = 10000,    /* while this process lacks the destination */
-    LEFT_TO_OTHERS_MS = 3600000 /* how long a due record waits for a process that has its destination */
+    BUSY_WAIT_MS = 1000,    /* after an error of the queue, or while the destination's backlog is full */
+    MISSING_WAIT_MS = 10000 /* while this process lacks the destination */
 };
 
 /* The tags of a record's tail. They are stored, so they never change. */
@@ -68,16 +67,9 @@ typedef struct attempt {
     li_record_attribute attributes[ATTRIBUTES_MAX];
 } attempt;
 
-int lii_undelivered_is_default(const li_engine *engine)
-{
-    int is_test = engine->is_virtual || engine->harness;
-
-    return lii_engine_is_durable(engine) && !is_test && !atomic_load(&engine->has_delivery_settings);
-}
-
 int lii_undelivered_is_on(const li_engine *engine)
 {
-    return LII_CONFIG(engine, delivery_queued) != 0 || lii_undelivered_is_default(engine);
+    return engine->keeps_records || LII_CONFIG(engine, delivery_queued) != 0;
 }
 
 /* ---- the stored form */
@@ -416,7 +408,7 @@ static void put_back(record_lane *lane, const li_lease *lease, uint32_t n_attemp
     li_engine *engine = lane->engine;
     lii_lease_end end = { .token = lease->token, .header = *lease->header };
 
-    end.header.system_failures = (uint16_t)n_attempts;
+    end.header.system_failures = (uint16_t)(n_attempts < UINT16_MAX ? n_attempts : UINT16_MAX);
     end.header.due_ms = due_ms;
     lii_lease_settle(engine, &end);
     lii_queue_changed(engine);
@@ -445,12 +437,9 @@ static void remove_record(li_engine *engine, const li_lease *lease)
 /* Whether a record whose destination this process lacks waits for another process, without using up an attempt. */
 static int is_left_to_others(const attempt *a)
 {
-    li_engine *engine = a->lane->engine;
+    const li_engine *engine = a->lane->engine;
 
-    if (!LII_CONFIG(engine, delivery_queued))
-        return 1;
-    return (engine->queue_ops.caps & LI_QUEUE_SHARED) &&
-           lii_engine_steady_ms(engine) < a->lease.header->due_ms + LEFT_TO_OTHERS_MS;
+    return engine->keeps_records || !LII_CONFIG(engine, delivery_queued);
 }
 
 static void leave_to_others(const attempt *a)

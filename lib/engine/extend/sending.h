@@ -88,8 +88,6 @@ void lii_send(lii_sending *sending);       /* makes one attempt, on this thread 
 void lii_send_again(lii_sending *sending); /* makes one after wait_ms, on a timer */
 const char *lii_sending_why(const lii_sending *sending); /* describes the last failure */
 int lii_sendings_are_too_many(li_engine *engine);        /* more than limits.deliveries */
-enum { LII_QUEUED_ATTEMPTS = 25, LII_QUEUED_WAIT_MS = 5000 }; /* of a record in a job queue, and of the default below */
-int lii_undelivered_is_default(const li_engine *engine); /* persistent storage, a real clock, and no delivery.* setting */
-int lii_undelivered_is_on(const li_engine *engine);      /* by that default, or by the setting delivery.queued */
+int lii_undelivered_is_on(const li_engine *engine);      /* a refused record can wait in the engine's queue */
 
 #endif

@@ -57,8 +57,16 @@ int lii_settings_is_lost(const li_engine *engine, const li_store_change *change)
 int lii_function_is_lost(li_engine *engine, li_slice name);
 li_status lii_engine_new(li_engine **engine, const li_engine_options *options, const lii_stored *stored, li_error *err);
 void lii_backends_free(const li_engine_options *options); /* those that an engine would have taken */
-li_status lii_engine_set_job_defaults(li_engine *engine, li_error *err);
-int lii_engine_gives_job_timeout(const li_engine *engine); /* it has those defaults, and its limits still allow LI_JOBS_TIMEOUT_MS */
+
+/* defaults.c */
+void lii_engine_set_storage_defaults(li_engine *engine);
+void lii_engine_set_job_defaults(li_engine *engine);
+/* Whether the engine deletes work only on request. It is a job queue, or it has a durable queue and a real clock and is
+ * not the server's. */
+int lii_engine_keeps_work(const li_engine *engine);
+/* The same for the records of destinations, which the server keeps too if it has a durable queue and a real clock. */
+int lii_engine_keeps_records(const li_engine *engine);
+uint32_t lii_engine_default_timeout_ms(const li_engine *engine);
 
 struct lii_loss;
 

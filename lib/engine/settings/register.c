@@ -464,6 +464,8 @@ static li_status take(li_engine *engine, const li_function_spec *given, li_funct
     status = lii_options_read(&g.spec, sizeof g.spec, given, "li_function_spec", err);
     if (status != LI_OK)
         return status;
+    if (g.spec.timeout_ms == 0)
+        g.spec.timeout_ms = lii_engine_default_timeout_ms(engine);
     status = lii_closure_new(engine, &g.spec, &g.closure, err);
     if (status == LI_OK)
         status = upsert(&g, out, err);
