@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/format/failed.h"
 #include "base/heap.h"
 #include "base/table.h"
 #include "engine/base/thread.h"
@@ -17,6 +18,25 @@ typedef struct lii_stall {
     uint64_t since_ns;
     int64_t is_logged;
 } lii_stall;
+
+typedef struct lii_kept_amount {
+    uint64_t events;
+    uint64_t bytes;
+} lii_kept_amount;
+
+/* The totals of the failed events in the store (event/kept.c). They change under outcomes.lock. */
+typedef struct lii_kept_state {
+    atomic_ullong events;
+    atomic_ullong bytes;
+    uint64_t counted_ns; /* the real time at which the table was last read; 0: never */
+    uint64_t n_counted;  /* the rows that it had then */
+    int is_counting;
+    int has_failed;  /* that reading has */
+    int has_changed; /* this process has written to the table since */
+    char most_events[LII_FAILED_FUNCTION_SIZE]; /* the functions that had the most */
+    char most_bytes[LII_FAILED_FUNCTION_SIZE];
+    lii_timer timer;
+} lii_kept_state;
 
 /* The member outcomes. */
 typedef struct lii_outcomes_state {
@@ -33,6 +53,7 @@ typedef struct lii_outcomes_state {
         int64_t bytes;
         int64_t was_checked;
     } failed;
+    lii_kept_state kept;
     uint64_t failed_sequence;    /* the last lii_failed_origin.sequence */
     /* relaxed: in driven mode one thread changes them; in threaded mode they are exact when nothing runs */
     atomic_ullong accepted;

@@ -20,7 +20,7 @@ typedef struct acceptance {
     lii_lane **lanes;        /* each event's */
     li_id *ids;              /* lanes and ids follow */
     int is_borrowed;         /* its memory is its submitter's, who waits */
-    size_t *n_queued;        /* receives the number of events that were no duplicates; may be NULL */
+    size_t *n_queued;        /* receives the number of events that were no duplicates; NULL: the sender does not wait */
     int has_dates;           /* an event waits for a date, which was converted with offset_ms */
     int64_t offset_ms;
     int is_replacing;        /* its event has LI_INVOKE_REPLACE */
@@ -479,11 +479,23 @@ static void queue_responded(void *user, li_status status)
     put_done(a, status);
 }
 
+/* A redrive or the next invocation of a durable execution is not new work, so failed events leave room for it. */
+static li_status check_room(const submission *s, li_error *err)
+{
+    int has_failed_events = atomic_load_explicit(&s->engine->outcomes.kept.events, memory_order_relaxed) > 0;
+
+    if (!has_failed_events || (s->o->flags & (LII_INVOKE_REDRIVE | LII_INVOKE_TURNS)))
+        return LI_OK;
+    return lii_kept_check_room(s->engine, s->events, s->a->n, s->a->n_queued != NULL, err);
+}
+
 static li_status call_queue(submission *s, li_error *err)
 {
     li_engine *engine = s->engine;
-    li_status status;
+    li_status status = check_room(s, err);
 
+    if (status != LI_OK)
+        return status;
     lii_outage_begin_call(&engine->outages.queue, LII_ASYNC_PUT);
     status = lii_call_put(engine, s->events, s->a->n, queue_responded, s->a, err);
     if (status == LI_OK)

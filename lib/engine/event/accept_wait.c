@@ -137,6 +137,7 @@ li_status li_invoke_events(li_engine *engine, const li_event_request *requests, 
 
     if (!engine)
         return lii_is_null(err, "engine");
+    lii_kept_refresh(engine);
     /* Inside on_accepted, the answer that submit_unique would wait for may be the next one that this thread gives. */
     if (has_unique_key(&w) && !lii_is_shut(engine) && lii_entered.n_accepting == 0)
         status = submit_unique(&w, err);

@@ -1,8 +1,9 @@
 /* failed.c - keeps events that have failed for good in the engine's store, if the setting failed.events asks for it,
  * and lists and discards them. ending.c calls it before such an event leaves the queue.
  *
- * The engine has no copy of these rows, so engines that share a store all see the same list. To enforce the limits,
- * it reads the list again each time it has added a tenth of either limit. */
+ * The engine has no copy of these rows, so engines that share a store all see the same list. To enforce a limit of
+ * failed.events or failed.bytes, it reads the list again each time it has added a tenth of it. Without those limits, which is
+ * the default of a durable queue, kept.c bounds the failed events by refusing new work. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -156,9 +157,12 @@ li_status lii_failed_page(li_engine *engine, const char *function, const lii_fai
 
 /* ---- storing and removing */
 
-static li_status write_rows(li_engine *engine, const li_store_change *changes, size_t n, li_error *err)
+static li_status write_removals(li_engine *engine, const li_store_change *changes, size_t n, li_error *err)
 {
-    return lii_call_write(engine, changes, n, err);
+    li_status status = lii_call_write(engine, changes, n, err);
+
+    lii_kept_note_removal(engine);
+    return status;
 }
 
 static void set_removals(li_store_change changes[2], const char *key)
@@ -180,7 +184,7 @@ static li_status remove_entries(li_engine *engine, const entry *entries, size_t 
 
         for (size_t i = 0; i < count; i++)
             set_removals(&changes[2 * i], entries[first + i].key);
-        status = write_rows(engine, changes, 2 * count, NULL);
+        status = write_removals(engine, changes, 2 * count, NULL);
     }
     return status;
 }
@@ -227,6 +231,8 @@ static int is_check_due(li_engine *engine, size_t payload_len)
 {
     int is_due;
 
+    if (LII_CONFIG(engine, failed_events) == LI_UNLIMITED && LII_CONFIG(engine, failed_bytes) == LI_UNLIMITED)
+        return 0;
     pthread_mutex_lock(&engine->outcomes.lock);
     engine->outcomes.failed.events++;
     engine->outcomes.failed.bytes += (int64_t)payload_len;
@@ -402,10 +408,13 @@ li_status lii_failed_write(li_engine *engine, const lii_failed_rows *rows)
     changes[0].value = lii_piece(rows->row.data, rows->row.len);
     changes[1].value = lii_piece(rows->input.data, rows->input.len);
     changes[0].is_removal = changes[1].is_removal = 0;
-    status = write_rows(engine, changes, 2, NULL);
-    if (status == LI_OK && is_check_due(engine, rows->payload_len))
+    status = lii_call_write(engine, changes, 2, NULL);
+    if (status != LI_OK)
+        return status;
+    lii_kept_note_failure(engine, rows->payload_len);
+    if (is_check_due(engine, rows->payload_len))
         enforce_limits(engine);
-    return status;
+    return LI_OK;
 }
 
 void lii_failed_rows_fini(lii_failed_rows *rows)
@@ -516,7 +525,7 @@ li_status lii_failed_remove(li_engine *engine, const li_id *ids, size_t n, li_er
         li_id_format(&ids[i], keys[i]);
         set_removals(&changes[2 * i], keys[i]);
     }
-    return write_rows(engine, changes, 2 * n, err);
+    return write_removals(engine, changes, 2 * n, err);
 }
 
 li_status li_event_discard(li_engine *engine, const li_id *id, li_error *err)

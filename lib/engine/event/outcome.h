@@ -90,6 +90,15 @@ li_status lii_failed_cannot_read(li_status status, const char *key, li_error *er
 /* redrive.c. If the event is not stored, this fails with the error `otherwise`. */
 li_status lii_failed_redrive(li_engine *engine, const li_id *id, const li_error *otherwise, li_id *new_id, li_error *err);
 
+/* ---- kept.c */
+
+void lii_kept_init(li_engine *engine);
+void lii_kept_note_failure(li_engine *engine, size_t payload_len); /* after the store has taken a failed event */
+void lii_kept_note_removal(li_engine *engine);
+/* LI_E_FULL: the queue has no room for these events beside the failed ones. may_wait: the caller may wait for the store. */
+li_status lii_kept_check_room(li_engine *engine, const li_queue_event *events, size_t n, int may_wait, li_error *err);
+li_status lii_kept_check(li_engine *engine, li_error *err); /* for li_engine_check_backends */
+
 /* ---- delivery.c */
 
 typedef struct lii_ending_targets {

@@ -118,6 +118,8 @@ LII_COLD li_status li_engine_check_backends(li_engine *engine, li_error *err)
     status = lii_outages_check(engine, err);
     if (status == LI_OK)
         status = lii_stalls_check(engine, err);
+    if (status == LI_OK)
+        status = lii_kept_check(engine, err);
     if (status != LI_OK)
         return status;
     mappings = lii_engine_registry(engine, LII_REGISTRY_MAPPINGS, NULL, NULL);
@@ -206,6 +208,7 @@ void lii_queue_host_init(li_engine *engine)
     engine->flush.run = flush_run;
     engine->flush.user = engine;
     lii_dated_init(engine);
+    lii_kept_init(engine);
 }
 
 void lii_queue_changed(li_engine *engine)

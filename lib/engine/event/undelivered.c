@@ -274,6 +274,7 @@ li_queue_stats lii_undelivered_counts_locked(li_engine *engine)
         engine->queue_ops.stats(engine->queue, lane->number, &stats);
         sum.pending += stats.pending;
         sum.leased += stats.leased;
+        sum.bytes += stats.bytes;
     }
     return sum;
 }
@@ -605,6 +606,7 @@ static void report_with_record(void *user, const li_queue_entry *entry)
     record_count *count = user;
 
     count->records.target = read_text(&stored, TAG_FIRST_TEXT);
+    count->records.function = read_text(&stored, TAG_FIRST_TEXT + 1);
     count->records.error = entry->error.len > 0 ? entry->error : read_text(&stored, TAG_FIRST_ERROR);
     count->is_reported = 1;
     count->each(count->user, &count->records);
@@ -613,9 +615,12 @@ static void report_with_record(void *user, const li_queue_entry *entry)
 static li_status count_record_lane(li_engine *engine, uint32_t number, record_count count, li_error *err)
 {
     li_queue_counts counts = { .size = sizeof counts, .first_due_ms = UINT64_MAX };
+    li_queue_stats stats = { .size = sizeof stats };
     uint64_t now_ms = lii_engine_steady_ms(engine);
     li_status status = engine->queue_ops.count(engine->queue, number, now_ms, &counts);
 
+    engine->queue_ops.stats(engine->queue, number, &stats);
+    count.records.bytes = stats.bytes;
     count.records.n = counts.due + counts.scheduled + counts.running;
     count.records.due_ms = lii_engine_date_of(engine, counts.first_due_ms == UINT64_MAX ? now_ms : counts.first_due_ms);
     count.is_reported = count.records.n == 0;

@@ -15,13 +15,17 @@ typedef struct lii_redrive {
 /* li_event_redrive for each, in order. With keeps, they also stay among the failed events. After an error, they may be both queued and listed. */
 li_status lii_failed_redrive_batch(li_engine *engine, lii_redrive *events, size_t n, int keeps, li_error *err);
 li_status lii_failed_remove(li_engine *engine, const li_id *ids, size_t n, li_error *err); /* in one write; an unknown ID is no error */
+/* A call that waits for the storage does this before it sends, so that the limits include all failed events. */
+void lii_kept_refresh(li_engine *engine);
 struct lii_outbox_query;
 li_status lii_engine_read_outbox(li_engine *engine, const struct lii_outbox_query *query, li_error *err);
 /* The records that wait in the queue for one destination (event/undelivered.c). */
 typedef struct lii_waiting_records {
     li_slice target;
-    li_slice error;              /* the last one of the record that is due next */
+    li_slice function;           /* this and the last error are of the record that is due next */
+    li_slice error;
     uint64_t n;
+    uint64_t bytes;
     uint64_t due_ms;             /* the date of the next attempt */
 } lii_waiting_records;
 typedef void (*lii_waiting_records_visitor)(void *user, const lii_waiting_records *records); /* it must not call the engine */

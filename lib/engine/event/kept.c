@@ -1,0 +1,355 @@
+/* kept.c - counts failed events toward limits.queued_events and limits.queued_bytes, and checks how much of those limits
+ * they and the waiting records fill. accept.c asks before each put, failed.c reports its writes, and the health check
+ * calls lii_kept_check.
+ *
+ * The totals come from reading the store's table, and grow with each failure in this process. A removal only marks them
+ * as changed. They are then too high, so they are read again when they would refuse a send or fail the check. In a
+ * shared store, other processes change the table too, so it is also read regularly. */
+#include <stdio.h>
+
+#include "engine/base/calls.h"
+#include "engine/base/timers.h"
+#include "engine/event/event.h"
+
+enum {
+    ROWS_PER_SECOND = 10000, /* a count is followed by a pause of a second for so many rows */
+    SHARED_PAUSE_S = 10,
+    SHARED_FULL_PAUSE_S = 1
+};
+
+/* ---- reading the table */
+
+typedef struct tally {
+    lii_kept_amount amount;
+    char function[LII_FAILED_FUNCTION_SIZE];
+} tally;
+
+typedef struct census {
+    const li_allocator *allocator;
+    lii_table tallies; /* by function */
+    lii_kept_amount all;
+    li_status status;
+} census;
+
+static tally *tally_of(census *c, const char *function)
+{
+    tally *t = lii_table_get(&c->tallies, function, strlen(function));
+
+    if (t)
+        return t;
+    t = lii_zalloc(c->allocator, sizeof *t);
+    if (!t)
+        return NULL;
+    snprintf(t->function, sizeof t->function, "%s", function);
+    if (lii_table_put(&c->tallies, t->function, strlen(t->function), t, NULL) == LI_OK)
+        return t;
+    lii_free(c->allocator, t);
+    return NULL;
+}
+
+static int32_t count_failed_row(void *user, li_slice key, li_slice value)
+{
+    census *c = user;
+    lii_failed_row row;
+    tally *t;
+
+    (void)key;
+    lii_failed_row_read(value, &row);
+    t = tally_of(c, row.function);
+    if (!t) {
+        c->status = LI_E_NOMEM;
+        return 1;
+    }
+    t->amount.events++;
+    t->amount.bytes += row.payload_len;
+    c->all.events++;
+    c->all.bytes += row.payload_len;
+    return 0;
+}
+
+/* Frees the tallies, and returns those with the most events and the most bytes. */
+static void end_census(census *c, tally *most_events, tally *most_bytes)
+{
+    lii_table_slot *slot;
+    size_t i = 0;
+
+    while ((slot = lii_table_next(&c->tallies, &i)) != NULL) {
+        const tally *t = slot->value;
+
+        if (t->amount.events > most_events->amount.events)
+            *most_events = *t;
+        if (t->amount.bytes > most_bytes->amount.bytes)
+            *most_bytes = *t;
+        lii_free(c->allocator, slot->value);
+    }
+    lii_table_fini(&c->tallies);
+}
+
+static lii_kept_amount failed_amount(const li_engine *engine)
+{
+    const lii_kept_state *kept = &engine->outcomes.kept;
+
+    return (lii_kept_amount){ atomic_load(&kept->events), atomic_load(&kept->bytes) };
+}
+
+/* Failures during the reading are added to its result, although it may have seen them. If the store cannot be read, the
+ * old totals stay. */
+static void count_failed_table(li_engine *engine)
+{
+    lii_kept_state *kept = &engine->outcomes.kept;
+    census c = { .allocator = &engine->allocator };
+    lii_kept_amount before = failed_amount(engine);
+    tally most_events = { { 0, 0 }, "" };
+    tally most_bytes = most_events;
+    li_status status;
+
+    lii_table_init(&c.tallies, c.allocator);
+    status = lii_call_each(engine, LII_S(LII_FAILED_TABLE), count_failed_row, &c);
+    end_census(&c, &most_events, &most_bytes);
+    pthread_mutex_lock(&engine->outcomes.lock);
+    kept->is_counting = 0;
+    kept->counted_ns = lii_os_now_ns();
+    kept->has_failed = status != LI_OK || c.status != LI_OK;
+    if (!kept->has_failed) {
+        kept->n_counted = c.all.events;
+        atomic_fetch_add(&kept->events, c.all.events - before.events);
+        atomic_fetch_add(&kept->bytes, c.all.bytes - before.bytes);
+        snprintf(kept->most_events, sizeof kept->most_events, "%s", most_events.function);
+        snprintf(kept->most_bytes, sizeof kept->most_bytes, "%s", most_bytes.function);
+    }
+    pthread_mutex_unlock(&engine->outcomes.lock);
+}
+
+static int is_count_due_locked(const li_engine *engine, int looks_full)
+{
+    const lii_kept_state *kept = &engine->outcomes.kept;
+    uint64_t pause_s = kept->n_counted / ROWS_PER_SECOND;
+
+    if (kept->is_counting)
+        return 0;
+    if (kept->counted_ns == 0)
+        return 1;
+    if (lii_engine_is_shared(engine) || kept->has_failed) {
+        if (!looks_full || !kept->has_changed)
+            pause_s += looks_full ? SHARED_FULL_PAUSE_S : SHARED_PAUSE_S;
+    } else if (!looks_full || !kept->has_changed) {
+        return 0;
+    }
+    return lii_os_now_ns() - kept->counted_ns >= pause_s * LI_SECOND_NS;
+}
+
+static void count_if_due(li_engine *engine, int looks_full)
+{
+    lii_kept_state *kept = &engine->outcomes.kept;
+    int is_due;
+
+    pthread_mutex_lock(&engine->outcomes.lock);
+    is_due = is_count_due_locked(engine, looks_full);
+    if (is_due) {
+        kept->is_counting = 1;
+        kept->has_changed = 0;
+    }
+    pthread_mutex_unlock(&engine->outcomes.lock);
+    if (is_due)
+        count_failed_table(engine);
+}
+
+static int counts_failed(const li_engine *engine)
+{
+    return engine->keeps_work || lii_engine_is_durable(engine);
+}
+
+static void note_failed_change(li_engine *engine, lii_kept_amount added)
+{
+    lii_kept_state *kept = &engine->outcomes.kept;
+
+    pthread_mutex_lock(&engine->outcomes.lock);
+    kept->has_changed = 1;
+    atomic_fetch_add(&kept->events, added.events);
+    atomic_fetch_add(&kept->bytes, added.bytes);
+    pthread_mutex_unlock(&engine->outcomes.lock);
+}
+
+void lii_kept_note_failure(li_engine *engine, size_t payload_len)
+{
+    if (!counts_failed(engine))
+        return;
+    note_failed_change(engine, (lii_kept_amount){ 1, payload_len });
+    count_if_due(engine, 0);
+}
+
+void lii_kept_note_removal(li_engine *engine)
+{
+    note_failed_change(engine, (lii_kept_amount){ 0, 0 });
+}
+
+/* ---- refusing new work */
+
+typedef struct excess {
+    const char *limit; /* NULL: there is none */
+    int is_of_bytes;
+    uint64_t most;
+} excess;
+
+static excess find_excess(const li_engine *engine, lii_kept_amount amount)
+{
+    uint64_t max_events = (uint64_t)LII_CONFIG(engine, queued_events);
+    uint64_t max_bytes = (uint64_t)LII_CONFIG(engine, queued_bytes);
+
+    if (amount.events > max_events)
+        return (excess){ "limits.queued_events", 0, max_events };
+    if (amount.bytes > max_bytes)
+        return (excess){ "limits.queued_bytes", 1, max_bytes };
+    return (excess){ NULL, 0, 0 };
+}
+
+static uint64_t part_of(lii_kept_amount amount, excess over)
+{
+    return over.is_of_bytes ? amount.bytes : amount.events;
+}
+
+/* The queue itself refuses what it could not take without the failed events. */
+static excess find_excess_with(li_engine *engine, lii_kept_amount more)
+{
+    li_queue_stats queued = { .size = sizeof queued };
+    lii_kept_amount failed = failed_amount(engine);
+
+    if (failed.events == 0)
+        return (excess){ NULL, 0, 0 };
+    engine->queue_ops.stats(engine->queue, UINT32_MAX, &queued);
+    more.events += failed.events + queued.pending + queued.leased;
+    more.bytes += failed.bytes + queued.bytes;
+    return find_excess(engine, more);
+}
+
+static void count_on_timer(lii_timer *timer)
+{
+    count_if_due(timer->user, 1);
+}
+
+/* A send with a callback must not wait for the store, so a timer counts for the next one. */
+static void count_soon(li_engine *engine)
+{
+    lii_timer *timer = &engine->outcomes.kept.timer;
+    int is_due;
+
+    pthread_mutex_lock(&engine->outcomes.lock);
+    is_due = is_count_due_locked(engine, 1);
+    pthread_mutex_unlock(&engine->outcomes.lock);
+    if (is_due)
+        lii_timer_set(engine, timer, lii_now_ns(engine));
+}
+
+void lii_kept_init(li_engine *engine)
+{
+    engine->outcomes.kept.timer.run = count_on_timer;
+    engine->outcomes.kept.timer.user = engine;
+}
+
+void lii_kept_refresh(li_engine *engine)
+{
+    if (!counts_failed(engine) || !engine->store_is_given || lii_is_shut(engine) || lii_entered.n_accepting > 0)
+        return;
+    count_if_due(engine, 0);
+}
+
+li_status lii_kept_check_room(li_engine *engine, const li_queue_event *events, size_t n, int may_wait, li_error *err)
+{
+    lii_kept_amount more = { n, 0 };
+    excess over;
+
+    for (size_t i = 0; i < n; i++)
+        more.bytes += events[i].header.payload_len;
+    over = find_excess_with(engine, more);
+    if (!over.limit)
+        return LI_OK;
+    if (may_wait && lii_entered.n_accepting == 0)
+        count_if_due(engine, 1);
+    else
+        count_soon(engine);
+    over = find_excess_with(engine, more);
+    if (!over.limit)
+        return LI_OK;
+    return lii_error(err, LI_E_FULL, LI_DETAIL_QUEUE_FULL, over.limit,
+                     "the queue is full: %s is %llu, and failed jobs take %llu of it; retry or discard them",
+                     over.limit, (unsigned long long)over.most,
+                     (unsigned long long)part_of(failed_amount(engine), over));
+}
+
+/* ---- the health check */
+
+static excess find_half_full(const li_engine *engine, lii_kept_amount records)
+{
+    lii_kept_amount failed = failed_amount(engine);
+
+    /* The added 1 lets exactly one half count. */
+    return find_excess(engine, (lii_kept_amount){ 2 * (failed.events + records.events) + 1,
+                                                  2 * (failed.bytes + records.bytes) + 1 });
+}
+
+static li_status blame_failed_jobs(li_engine *engine, excess over, li_error *err)
+{
+    const lii_kept_state *kept = &engine->outcomes.kept;
+    char function[LII_FAILED_FUNCTION_SIZE];
+
+    pthread_mutex_lock(&engine->outcomes.lock);
+    snprintf(function, sizeof function, "%s", over.is_of_bytes ? kept->most_bytes : kept->most_events);
+    pthread_mutex_unlock(&engine->outcomes.lock);
+    return lii_error(err, LI_E_IO, LI_DETAIL_NONE, function,
+                     "%s has the most failed jobs; all of them take %llu of %s (%llu), at which sends fail; "
+                     "retry or discard them",
+                     function, (unsigned long long)part_of(failed_amount(engine), over), over.limit,
+                     (unsigned long long)over.most);
+}
+
+typedef struct longest_wait {
+    excess over;
+    uint64_t most;
+    char function[LII_FAILED_FUNCTION_SIZE];
+    char target[200];
+} longest_wait;
+
+static void note_waiting_records(void *user, const lii_waiting_records *records)
+{
+    longest_wait *longest = user;
+    uint64_t part = part_of((lii_kept_amount){ records->n, records->bytes }, longest->over);
+
+    if (part <= longest->most)
+        return;
+    longest->most = part;
+    snprintf(longest->function, sizeof longest->function, "%.*s", LII_TEXT(records->function));
+    snprintf(longest->target, sizeof longest->target, "%.*s", LII_TEXT(records->target));
+}
+
+static li_status blame_waiting_records(li_engine *engine, excess over, lii_kept_amount records, li_error *err)
+{
+    longest_wait longest = { .over = over, .function = "a function", .target = "its destination" };
+
+    lii_undelivered_count(engine, note_waiting_records, &longest, NULL);
+    return lii_error(err, LI_E_IO, LI_DETAIL_NONE, longest.function,
+                     "%s: records wait for %s; all waiting records take %llu of %s (%llu), at which sends fail; "
+                     "repair the destination, or discard them",
+                     longest.function, longest.target, (unsigned long long)part_of(records, over), over.limit,
+                     (unsigned long long)over.most);
+}
+
+li_status lii_kept_check(li_engine *engine, li_error *err)
+{
+    lii_kept_amount records;
+    li_queue_stats stats;
+    excess over;
+
+    if (!counts_failed(engine) || lii_is_shut(engine))
+        return LI_OK;
+    pthread_mutex_lock(&engine->lock);
+    stats = lii_undelivered_counts_locked(engine);
+    pthread_mutex_unlock(&engine->lock);
+    records = (lii_kept_amount){ stats.pending + stats.leased, stats.bytes };
+    count_if_due(engine, find_half_full(engine, records).limit != NULL);
+    over = find_half_full(engine, records);
+    if (!over.limit)
+        return LI_OK;
+    if (part_of(failed_amount(engine), over) >= part_of(records, over))
+        return blame_failed_jobs(engine, over, err);
+    return blame_waiting_records(engine, over, records, err);
+}
