@@ -116,11 +116,12 @@ static void warn_of_paused_events(void *user, const li_function_info *function)
     li_metrics metrics = LI_METRICS_INIT;
     lii_kit *kit = user;
 
-    if (!function->is_paused)
+    if (!function->is_paused && function->reserved_concurrency != 0)
         return;
     li_metrics_get(kit->engine, function->name, LI_Z, &metrics);
     if (metrics.pending > 0)
-        warn_test_once(kit, "%s is paused, so the test has settled without its waiting events", function->name);
+        warn_test_once(kit, "%s %s, so the test has settled without its waiting events", function->name,
+                       function->is_paused ? "is paused" : "has a concurrency of 0");
 }
 
 static const char *remedy_for_stuck(li_engine *engine, const char *name)

@@ -197,7 +197,7 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
     if (function->locked.is_paused)
         return LII_LANE_WAITS;
     if (function->locked.reserved == 0)
-        return LII_LANE_ZERO;
+        return lane->engine->keeps_work ? LII_LANE_WAITS : LII_LANE_ZERO;
     if (lii_has_too_many_stuck_locked(function)) {
         lii_lane_unblock_locked(lane);
         lii_lane_arm_locked(lane, now + STUCK_WAIT_MS * LI_MS_NS);

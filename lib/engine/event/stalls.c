@@ -137,7 +137,7 @@ static const char *lane_cause_locked(stall_look *look, lii_lane *lane)
         return is_shared ? EXPLAINED : "this process has no handler for them; register it, or delete the function";
     if (!lii_lane_may_start_locked(lane))
         return DRAINING;
-    if (!code || function->locked.reserved == 0) /* its events fail instead of starting */
+    if (!code || function->locked.reserved == 0) /* its events fail, or wait as in a pause */
         return EXPLAINED;
     if (lii_has_too_many_stuck_locked(function))
         return "too many of its handlers have timed out and still run; they must return";

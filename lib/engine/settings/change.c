@@ -276,7 +276,7 @@ li_status li_function_set_concurrency(li_engine *engine, const char *name, size_
     if (status == LI_OK)
         status = lii_settings_function_locked(function, &row, err);
     if (status == LI_OK) {
-        lii_pool_reserve_locked(function, n);
+        lii_function_reserve_locked(function, n);
         lii_baseline_note_locked(function, LI_OPTION_CONCURRENCY);
         lii_function_changed_locked(function, &retired);
     }
@@ -285,15 +285,27 @@ li_status li_function_set_concurrency(li_engine *engine, const char *name, size_
     return status;
 }
 
+static void wake_lanes_locked(li_function *function)
+{
+    for (lii_lane *lane = function->locked.lanes; lane; lane = lane->next)
+        lii_lane_arm_locked(lane, lii_now_ns(function->engine));
+}
+
+void lii_function_reserve_locked(li_function *function, int64_t reserved)
+{
+    int was_zero = function->locked.reserved == 0;
+
+    lii_pool_reserve_locked(function, reserved);
+    if (was_zero && reserved != 0)
+        wake_lanes_locked(function);
+}
+
 void lii_function_resume_locked(li_function *function)
 {
-    lii_lane *lane;
-
     if (!function->locked.is_paused)
         return;
     function->locked.is_paused = 0;
-    for (lane = function->locked.lanes; lane; lane = lane->next)
-        lii_lane_arm_locked(lane, lii_now_ns(function->engine));
+    wake_lanes_locked(function);
 }
 
 /* A consumer's pause is for this process, and is not stored. Returns 0 if the function has no consumer. */

@@ -82,7 +82,7 @@ lii_code *lii_row_code(li_engine *engine, const lii_settings_row *row)
 void lii_row_to_function_locked(const lii_settings_row *row, li_function *function)
 {
     function->is_restored = 1;
-    lii_pool_reserve_locked(function, lii_row_integer(row, "reserved", LI_UNRESERVED));
+    lii_function_reserve_locked(function, lii_row_integer(row, "reserved", LI_UNRESERVED));
     text_of(row, "revision", function->locked.revision, sizeof function->locked.revision);
     function->locked.modified_ms = (uint64_t)lii_row_integer(row, "modifiedMs", 0);
     function->locked.n_published = (uint64_t)lii_row_integer(row, "published", 0);

@@ -372,7 +372,7 @@ static lii_code *commit_locked(registration *g)
         g->code->active_ns = lii_now_ns(engine) + (uint64_t)LII_CONFIG(engine, pending_ms) * LI_MS_NS;
     engine->locked.known.n_existing += old == NULL;
     function->latest.locked.code = g->code;
-    lii_pool_reserve_locked(function, g->spec.reserved_concurrency);
+    lii_function_reserve_locked(function, g->spec.reserved_concurrency);
     if (g->is_same)
         function->is_restored = 0;
     else

@@ -34,6 +34,7 @@ typedef struct lii_stamp {
 /* Write the row that a function has after a change of its code, with a new stamp. Then give the function the same stamp. */
 li_status lii_function_store_locked(li_function *function, const lii_code *code, int64_t reserved, lii_stamp *stamp, li_error *err);
 void lii_function_stamp_locked(li_function *function, const lii_stamp *stamp);
+void lii_function_reserve_locked(li_function *function, int64_t reserved); /* events that waited at 0 go on */
 void lii_function_resume_locked(li_function *function); /* its lanes look again, if they were paused */
 
 /* ---- baseline.c */
