@@ -136,16 +136,12 @@ li_status lii_failed_redrive(li_engine *engine, const li_id *id, const li_error 
     redrive_batch batch = { .engine = engine };
     lii_redrive result = { .id = *id };
     redrive_item item;
-    int is_accepted;
     li_status status;
 
     if (!begin_redrive(&batch, &result, &item))
         result.error = *otherwise;
     await_redrives(&batch);
-    is_accepted = result.error.status == LI_OK;
     status = end_redrive(&item);
-    if (is_accepted && status == LI_E_CONFLICT) /* li_event_redrive treats it as a duplicate, as any send would */
-        status = LI_OK;
     if (status != LI_OK) {
         lii_error_copy(err, &result.error);
         return status;
