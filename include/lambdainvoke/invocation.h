@@ -95,7 +95,8 @@ LI_API li_status li_invocation_log(li_invocation *invocation, const char *text, 
  * Threads: any, one at a time for one invocation. Spec: INV-166, INV-167, INV-411. */
 LI_API li_status li_invocation_stream(li_invocation *invocation, const char *data, size_t len);
 
-/* Say what becomes of the event if this attempt fails. Call either function before you fail; the last call counts.
+/* Fail this attempt, and say what becomes of the event. The last call counts. The attempt fails whatever the handler then returns, so
+ * call li_invocation_fail only to give the error a type and a message. In a consumer, these apply only to a record that fails (batch.h).
  *
  * retry_after sets the wait before the next attempt, as for the Retry-After header of an HTTP 429 response. The attempt still uses up a retry,
  * and the maximum age still applies. no_retry makes the failure final, with the condition RetriesExhausted.

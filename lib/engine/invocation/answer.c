@@ -146,6 +146,19 @@ static void plain_answer(li_invocation *inv)
     }
 }
 
+/* A queued event's handler that has called no_retry or retry_after has failed, even if it then responds. */
+static void success_answer(li_invocation *inv)
+{
+    uint64_t after_ms = inv->lane ? atomic_load(&inv->retry_after_ms) : LII_RETRY_BY_POLICY;
+
+    if (after_ms == LII_RETRY_BY_POLICY || after_ms == LII_RETRY_SNOOZE)
+        plain_answer(inv);
+    else if (after_ms == LII_RETRY_NEVER)
+        own_document(inv, "NoRetry", "the handler has called no_retry", 1);
+    else
+        own_document(inv, "RetryAfter", "the handler has called retry_after", 1);
+}
+
 void lii_answer_make(li_invocation *inv)
 {
     inv->answer.error_type = NULL;
@@ -180,7 +193,7 @@ void lii_answer_make(li_invocation *inv)
                                                                             : LI_FUNCTION_ERROR_UNHANDLED;
         break;
     default:
-        plain_answer(inv);
+        success_answer(inv);
         break;
     }
 }
