@@ -303,7 +303,7 @@ class engine
         return error(status, std::string(detail.subject) + ": " + detail.text, detail.detail);
     }
 
-    /* Replaces the function's retry settings and destinations. */
+    /* Changes the retry settings and destinations that config names. */
     void configure(std::string_view name, const event_config &config)
     {
         const li_event_config plain = config.get();

@@ -63,9 +63,8 @@ enum {
 LI_API li_status li_function_set_option(li_engine *engine, const char *function, int32_t option, int64_t number,
                                         const char *target, li_error *err);
 
-/* Replace a function's whole event invoke config. This removes the retries, maximum age, backoff and destinations that
- * were set before and that config does not have. To change one of them, call li_function_set_option.
- * Unlike li_event_config_put, this is a declaration. */
+/* Change several of a function's retry settings and destinations at once. The members that config does not set keep
+ * their values, except that a backoff without a cap has none. Unlike li_event_config_put, this is a declaration. */
 LI_API li_status li_function_configure(li_engine *engine, const char *function, const li_event_config *config,
                                        li_error *err);
 

@@ -289,10 +289,12 @@ li_status li_function_configure(li_engine *engine, const char *function, const l
         options[n++] = (lii_option){ .which = LII_OPTION_JITTER, .number = c.jitter_percent };
     for (size_t i = 0; i < n; i++)
         options[i].function = found.name;
+    if (c.backoff_ms >= 0 && c.backoff_max_ms == -1) /* the two are one setting */
+        c.backoff_max_ms = 0;
     if (n == 0)
-        status = li_event_config_put(engine, found.name, LI_Z, NULL, 0, config, NULL, err);
+        status = lii_event_config_merge(engine, found.name, &c, err);
     else
-        status = lii_options_declare(engine, options, n, config, err);
+        status = lii_options_declare(engine, options, n, &c, err);
     if (status == LI_OK)
         lii_advise_on_config(engine, found.name, options, n);
     return status;

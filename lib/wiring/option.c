@@ -159,7 +159,15 @@ static int64_t read_event_option(li_engine *engine, const lii_option *option)
     return lii_option_checksum(&values[option->which]);
 }
 
-/* Changes one setting of the event invoke config, and creates the config if there is none. */
+li_status lii_event_config_merge(li_engine *engine, const char *function, const li_event_config *config, li_error *err)
+{
+    li_event_config_info info = { .size = sizeof info };
+
+    if (li_event_config_get(engine, function, LI_Z, NULL, 0, &info, NULL) != LI_OK)
+        return li_event_config_put(engine, function, LI_Z, NULL, 0, config, NULL, err);
+    return li_event_config_update(engine, function, LI_Z, NULL, 0, config, NULL, err);
+}
+
 static li_status write_event_option(li_engine *engine, const lii_option *option, li_error *err)
 {
     li_event_config config = LI_EVENT_CONFIG_INIT;
@@ -178,9 +186,7 @@ static li_status write_event_option(li_engine *engine, const lii_option *option,
         config.backoff_ms = option->number;
         config.backoff_max_ms = option->cap;
     }
-    if (read_event_option(engine, option) == 0)
-        return li_event_config_put(engine, option->function, LI_Z, NULL, 0, &config, NULL, err);
-    return li_event_config_update(engine, option->function, LI_Z, NULL, 0, &config, NULL, err);
+    return lii_event_config_merge(engine, option->function, &config, err);
 }
 
 /* ---- the function itself */

@@ -117,7 +117,7 @@ static li_status write_declared(li_engine *engine, const lii_option *option, con
                                 li_error *err)
 {
     if (config)
-        return li_event_config_put(engine, option->function, LI_Z, NULL, 0, config, NULL, err);
+        return lii_event_config_merge(engine, option->function, config, err);
     if (option->which == LI_OPTION_CONCURRENCY && lii_store_is_given(engine))
         return write_reservation(engine, option, err);
     return lii_option_write(engine, option, err);

@@ -50,6 +50,8 @@ int64_t lii_option_checksum(const lii_option *option);       /* of its value; ne
 /* Gets the checksum of the value that is in effect, or 0 if there is none. Errors: LI_E_NOMEM. */
 li_status lii_option_read(li_engine *engine, const lii_option *option, int64_t *checksum);
 li_status lii_option_write(li_engine *engine, const lii_option *option, li_error *err);
+/* Changes the members that config sets, and creates the function's event invoke config if it has none. */
+li_status lii_event_config_merge(li_engine *engine, const char *function, const li_event_config *config, li_error *err);
 li_status lii_option_reset(li_engine *engine, const lii_option *option,
                            li_error *err); /* to the registration's value */
 void lii_option_log_reset(li_engine *engine, const lii_option *option);
