@@ -18,7 +18,7 @@ type ExploreConfig struct {
 	Faults    int // the most faults in one scenario, up to 3 (default: 1)
 	Scenarios int // the budget (default: 200)
 	// Only and Skip have names of faults, such as duplicate, crash and stale_read. The guide to exploring lists them all.
-	// A release, such as "0.5", stands for the faults that it had. The default of Only is "0.6".
+	// A release, such as "0.5", stands for the faults that it had. Without Only, all faults are on.
 	Only, Skip []string
 	// Synchronous also injects crashes and errors into invocations whose result goes straight to the test.
 	Synchronous bool

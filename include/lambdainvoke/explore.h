@@ -40,7 +40,7 @@ enum {
 
 typedef struct li_explore_options {
     size_t size;
-    const char *only;       /* faults, or a release for all that it had, separated by commas; NULL: "0.6" */
+    const char *only;       /* faults, or a release for all that it had, separated by commas; NULL: all */
     const char *skip;       /* the same for faults to leave out; NULL: none */
     const char *token;      /* run only the scenario of an earlier report; NULL: search */
     uint32_t max_faults;    /* in one scenario, from 1 to 3 (default: 1) */

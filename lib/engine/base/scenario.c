@@ -74,6 +74,11 @@ static uint32_t faults_of_release(li_slice name)
     return 0;
 }
 
+uint32_t lii_faults_all(void)
+{
+    return faults_of_release(lii_slice(release_names[N_RELEASES - 1], LI_Z));
+}
+
 li_status lii_faults_of_names(const char *names, const char *option, int with_variants, uint32_t *faults, li_error *err)
 {
     *faults = 0;

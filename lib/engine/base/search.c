@@ -8,9 +8,6 @@
 #include "base/hash.h"
 #include "base/options.h"
 
-/* This never changes. A newer fault could fail a test that has passed so far, so the test has to ask for it. */
-#define DEFAULT_FAULTS "0.6"
-
 enum {
     SCENARIOS_MAX = 1000000,
     FIRST_POINTS_BYTES_MAX = 1 << 20,
@@ -46,7 +43,8 @@ static li_status read_options(li_explorer *x, const li_explore_options *o, li_er
     x->max_faults = o->max_faults;
     x->max_scenarios = o->max_scenarios;
     x->flags = o->flags;
-    status = lii_faults_of_names(o->only ? o->only : DEFAULT_FAULTS, "only", 0, &x->faults, err);
+    x->faults = lii_faults_all();
+    status = o->only ? lii_faults_of_names(o->only, "only", 0, &x->faults, err) : LI_OK;
     if (status == LI_OK && o->skip)
         status = lii_faults_of_names(o->skip, "skip", 1, &skipped, err);
     if (status == LI_OK && o->accept)

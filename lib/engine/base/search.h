@@ -196,6 +196,7 @@ static inline lii_search_finding *lii_findings_at(const lii_buf *list, size_t i)
  * faults that are like it. */
 li_status lii_faults_of_names(const char *names, const char *option, int with_variants, uint32_t *faults,
                               li_error *err);
+uint32_t lii_faults_all(void);
 uint32_t lii_faults_of_name(li_slice name, int with_variants); /* 0: there is no such name */
 const char *lii_fault_name(uint32_t fault);
 void lii_scenario_write(const li_explorer *x, const lii_scenario *scenario, char token[LII_SCENARIO_TOKEN_SIZE]);

@@ -633,10 +633,10 @@ static uint32_t choose_faults(const char *only)
     return explorer->faults;
 }
 
-/* Do not change these numbers. Give a new fault the next release in scenario.c, so that passing tests stay green. */
-START_TEST(test_the_default_faults_and_those_of_a_release_never_change)
+/* Do not change these numbers. Give a new fault the next release in scenario.c, so that tests that name one stay green. */
+START_TEST(test_the_default_is_all_faults_and_those_of_a_release_never_change)
 {
-    ck_assert_uint_eq(choose_faults(NULL), 0x1ffffdf);
+    ck_assert_uint_eq(choose_faults(NULL), choose_faults("0.10"));
     ck_assert_uint_eq(choose_faults("0.4"), 0xfdf);
     ck_assert_uint_eq(choose_faults("0.5"), 0x3fffdf);
     ck_assert_uint_eq(choose_faults("0.6"), 0x1ffffdf);
@@ -684,7 +684,7 @@ Suite *suite_explore(void)
     tcase_add_test(t, test_a_finding_of_two_faults_is_accepted_only_as_a_whole);
     tcase_add_test(t, test_a_late_duplicate_is_no_ordinary_one_and_its_token_replays_it);
     tcase_add_test(t, test_an_unstable_test_has_its_first_difference_reported);
-    tcase_add_test(t, test_the_default_faults_and_those_of_a_release_never_change);
+    tcase_add_test(t, test_the_default_is_all_faults_and_those_of_a_release_never_change);
     tcase_add_test(t, test_this_release_names_faults_and_an_unknown_one_is_refused);
     tcase_add_test(t, test_wrong_options_and_tokens_are_refused);
     tcase_add_test(t, test_an_engine_gets_faults_only_during_its_scenario_and_may_outlive_the_explorer);

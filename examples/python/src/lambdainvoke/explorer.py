@@ -189,7 +189,7 @@ def explore(test: Callable[[], object], **options: Any) -> Exploration:
     faults         how many in one scenario (default: 1)
     scenarios      the budget (default: 200)
     only, skip     names of faults, such as "crash"; the guide to exploring lists them.
-                   A release, such as only="0.5", stands for the faults that it had (default: "0.6")
+                   A release, such as only="0.5", stands for the faults that it had (default: all)
     synchronous    True: also inject crashes and errors into invocations whose result goes straight to the test
     all_findings   True: go on after a failure, and list each distinct finding once
     accept         findings that do not fail the test, as a report prints them; " (app.py:12)" or " => message" narrows one
