@@ -228,7 +228,8 @@ class engine
         internal::checked(li_s3_upload, get(), bucket_name.c_str(), key.c_str(), size);
     }
 
-    /* Reports a source event, in the JSON of lambdainvoke-triggers(7). Returns the number of triggers that match. */
+    /* Reports a source event, in the JSON of lambdainvoke-triggers(7), and waits until the storage has its events.
+     * Returns the number of triggers that match. */
     uint64_t occur(std::string_view kind, std::string_view json)
     {
         const internal::lifetime::use in_use(life_.get());
@@ -237,7 +238,8 @@ class engine
         return n_matched;
     }
 
-    /* Does the same, and later calls done with the service's response, from any thread. See also ~engine. */
+    /* Does the same without waiting, and later calls done with the service's response, from any thread. Its status is
+     * 429 or 500 if the queue has refused an event, which you must then report again. See also ~engine. */
     void occur(std::string_view kind, std::string_view json, std::function<void(const service_response &)> done)
     {
         using waiter = std::pair<internal::shared_lifetime, decltype(done)>;
@@ -250,7 +252,7 @@ class engine
         };
         const internal::lifetime::use in_use(life_.get());
         auto waiting = std::make_unique<waiter>(life_, std::move(done));
-        internal::checked(li_trigger_occur_begin, get(), kind.data(), kind.size(), json.data(), json.size(), +answered,
+        internal::checked(li_trigger_publish, get(), kind.data(), kind.size(), json.data(), json.size(), +answered,
                           waiting.get());
         static_cast<void>(waiting.release());
     }

@@ -32,10 +32,9 @@ class resource_handle
     }
 
   protected:
-    uint64_t occur(const char *kind, std::vector<li_member> members) const
+    uint64_t occur(const char *kind, const std::vector<li_member> &members) const
     {
         uint64_t n_matched = 0;
-        members.push_back({ "@stored", {}, 0, LI_MEMBER_TEXT, 0 }); /* fail if persistent storage refuses the event */
         internal::checked(li_trigger_occur_with, owner_, kind, LI_Z, members.data(), members.size(), nullptr, nullptr,
                           &n_matched);
         return n_matched;

@@ -115,13 +115,14 @@ LI_API size_t li_trigger_each_at(li_engine *engine, const char *place, size_t pl
                                  void (*each)(void *user, const li_trigger_info *info), void *user);
 
 /* Report a source event. Each enabled trigger of the kind that matches it invokes its function. If the kind has LI_TRIGGER_ONE, only the
- * best match does. A refused invocation is not an error of this call, and does not affect other triggers. It is retried as the service
- * would retry it, and then counted in the trigger's failures. The call does not wait for the storage, and those retries are in memory, so a
- * kill can lose the event. To acknowledge it only once it is stored, call li_trigger_publish.
+ * best match does. With a durable queue, and in a job queue, the call waits until the events for functions and local queues are stored, and
+ * fails if one is refused. The other triggers may then have their events, so a second call can deliver duplicates. In other engines a refusal
+ * is no error: it is retried as the service would retry it, and then counted in the trigger's failures. li_trigger_publish does not wait.
  *   occurrence  the source event, as a JSON object; lambdainvoke-triggers(7) lists its members. The kinds s3, events and sns also accept
  *               the event that a function gets. s3 also accepts the notifications and test events of S3-compatible servers
  *   n_matched   receives the number of triggers that matched; may be NULL
- * Errors: LI_E_INVALID the kind or the source event is invalid, and nothing was delivered; LI_E_FULL limits.deliveries events await a retry.
+ * Errors: LI_E_INVALID the kind or the source event is invalid, and nothing was delivered; LI_E_FULL limits.deliveries events await a retry;
+ *         LI_E_CLOSED as for li_engine_shutdown; those of li_invoke_event.
  * Threads: any, also inside a handler. Spec: TRG-5, TRG-7. */
 LI_API li_status li_trigger_occur(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence,
                                   size_t occurrence_len, uint64_t *n_matched, li_error *err);
@@ -152,7 +153,8 @@ typedef struct li_trigger_answer {
 /* Called once; everything is borrowed for the call. From any thread, perhaps before the call that asked returns. */
 typedef void (*li_trigger_answered)(void *user, const li_trigger_answer *answer);
 
-/* Like li_trigger_occur, but calls done with the service's response. For an asynchronous kind, that happens when the queue has accepted or
+/* Like li_trigger_occur, but does not wait, and calls done with the service's response. A stored engine (engine.h) or a job queue reports
+ * refusals there as li_trigger_publish does. For an asynchronous kind, that happens when the queue has accepted or
  * rejected the events. For a synchronous kind, it happens when the function has responded or the service has given up. For a
  * CloudFormation custom resource (kind "cfn") without its own responseURL, it happens when the operation ends. The verdict is then
  * "SUCCESS" or "FAILED" with the response as the body, or "timeout", "invalid", "refused" or "nobody".
@@ -233,7 +235,7 @@ static inline li_member li_member_bool(const char *name, int32_t is_true)
 
 /* li_trigger_occur and li_trigger_occur_begin with the occurrence as members; of S3 and HTTP there are structs, too.
  *   members    borrowed for the call
- *   done       may be NULL: nobody waits for the answer
+ *   done       NULL: the call waits for the storage, as li_trigger_occur does
  *   n_matched  out, may be NULL
  * Errors: LI_E_INVALID a member without a name, of an unknown type, or whose JSON is not valid (its name is the error's
  *         subject), and as li_trigger_occur_begin. Threads: any, also inside a handler. Spec: TRG-5, TRG-7. */
@@ -268,10 +270,10 @@ typedef struct li_s3_occurrence {
     { sizeof(li_s3_occurrence), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u }
 LI_API li_status li_s3_occurrence_init(li_s3_occurrence *occurrence, size_t size);
 
-/* Report an S3 event, as li_trigger_occur does for the kind "s3". No object is stored. Unlike li_s3_upload, it does not wait for the storage.
+/* Report an S3 event, as li_trigger_occur does for the kind "s3". No object is stored.
  *   occurrence  borrowed for the call
  *   n_matched   receives the number of triggers that matched; may be NULL
- * Errors: LI_E_INVALID the bucket, the key or the event name is invalid; LI_E_FULL as li_trigger_occur; LI_E_NOMEM. Nothing was delivered then.
+ * Errors: LI_E_INVALID the bucket, the key or the event name is invalid; LI_E_NOMEM; those of li_trigger_occur.
  * Threads: any, also inside a handler. */
 LI_API li_status li_s3_occur(li_engine *engine, const li_s3_occurrence *occurrence, uint64_t *n_matched, li_error *err);
 

@@ -119,6 +119,11 @@ static void send_copy(const li_trigger *t, const li_record *record)
     lii_send(&l->sending);
 }
 
+int lii_trigger_must_not_lose(const li_trigger *t)
+{
+    return lii_engine_keeps_work(t->engine) && lii_option_text(t, "deadLetterArn").len == 0;
+}
+
 void lii_dead_letter_forward(li_trigger *t, const li_record *message)
 {
     li_record record = *message;

@@ -156,11 +156,14 @@ static const lii_service_retry *retry_of(const lii_trigger_delivery *d, li_statu
     return may_pass ? &for_a_day : NULL;
 }
 
-/* Returns 1 if the source event's sender gets the refusal, so that the service does not retry. */
+/* Returns 1 if the source event's sender gets the refusal, so that the service does not retry. A permanent refusal is for the
+ * trigger's dead-letter queue. Without one, an engine that keeps work reports it to a sender that waits. */
 static int pass_refusal_on(const lii_trigger_delivery *d, li_status status)
 {
-    if (!d->occasion || lii_is_client_error(status))
+    if (!d->occasion)
         return 0;
+    if (lii_is_client_error(status))
+        return lii_trigger_must_not_lose(d->trigger) && lii_receipt_refuse(d->receipt, status);
     lii_occasion_refuse(d->occasion, status);
     return d->occasion->occurrence.caller_retries || lii_receipt_refuse(d->receipt, status);
 }

@@ -24,6 +24,8 @@ static li_status run_occurrence(li_engine *engine, const char *kind, size_t kind
         status = lii_shape_check(object, k->members, !(k->flags & LII_KIND_OPEN), "occurrence", LI_DETAIL_OCCURRENCE, err);
     if (status == LI_OK && (k->type == LI_EVENT || !done || done == lii_published)) /* nobody waits for a response */
         status = lii_sends_check(lii_engine_serial(engine), "a source event", err);
+    if (status == LI_OK && k->type == LI_EVENT)
+        status = lii_engine_check_send(engine, lii_engine_is_durable(engine), err);
     if (status == LI_OK && k->code && k->code->begin)
         return k->code->begin(engine, object, done, user, n_matched, err);
     if (status == LI_OK)
@@ -32,26 +34,52 @@ static li_status run_occurrence(li_engine *engine, const char *kind, size_t kind
 }
 
 static li_status begin(li_engine *engine, const char *kind, size_t kind_len, const char *text, size_t text_len,
-                       lii_receipt_mode mode, li_trigger_answered done, void *user, uint64_t *n_matched, li_error *err)
+                       li_trigger_answered done, void *user, uint64_t *n_matched, li_error *err)
 {
-    li_status status = engine ? lii_engine_check_fork(engine, err) : lii_is_null(err, "engine");
     lii_receipt *outer = NULL;
+    li_status status = lii_receipt_begin(engine, done != NULL, &outer, err);
 
-    if (status != LI_OK)
-        return status;
-    if (mode != LII_RECEIPT_NONE || done == lii_published) /* the other calls must not wait for the storage */
-        lii_settings_refresh_if_stale(engine);
-    status = lii_receipt_begin(engine, mode, &outer, err);
     if (status != LI_OK)
         return status;
     status = run_occurrence(engine, kind, kind_len, text, text_len, done, user, n_matched, err);
     return lii_receipt_end(outer, status, err);
 }
 
+/* done gets the queue's refusals, so the service does not retry them from memory. */
+static li_status publish(li_engine *engine, const char *kind, size_t kind_len, const char *text, size_t text_len,
+                         li_trigger_answered done, void *user, uint64_t *n_matched, li_error *err)
+{
+    lii_publisher *p = lii_alloc(lii_engine_allocator(engine), sizeof *p);
+    li_status status;
+
+    if (!p)
+        return lii_no_memory(err, "the source event");
+    *p = (lii_publisher){ lii_engine_allocator(engine), done, user };
+    status = begin(engine, kind, kind_len, text, text_len, lii_published, p, n_matched, err);
+    if (status != LI_OK)
+        lii_free(lii_engine_allocator(engine), p);
+    return status;
+}
+
+/* Without done, it waits for the storage. With done, it never does. */
+static li_status occur(li_engine *engine, const char *kind, size_t kind_len, const char *text, size_t text_len,
+                       li_trigger_answered done, void *user, uint64_t *n_matched, li_error *err)
+{
+    li_status status = engine ? lii_engine_check_fork(engine, err) : lii_is_null(err, "engine");
+
+    if (status != LI_OK)
+        return status;
+    if (!done)
+        lii_settings_refresh_if_stale(engine);
+    if (done && lii_engine_keeps_work(engine))
+        return publish(engine, kind, kind_len, text, text_len, done, user, n_matched, err);
+    return begin(engine, kind, kind_len, text, text_len, done, user, n_matched, err);
+}
+
 li_status li_trigger_occur(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence,
                            size_t occurrence_len, uint64_t *n_matched, li_error *err)
 {
-    return begin(engine, kind, kind_len, occurrence, occurrence_len, LII_RECEIPT_NONE, NULL, NULL, n_matched, err);
+    return occur(engine, kind, kind_len, occurrence, occurrence_len, NULL, NULL, n_matched, err);
 }
 
 li_status li_trigger_occur_begin(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence,
@@ -59,25 +87,18 @@ li_status li_trigger_occur_begin(li_engine *engine, const char *kind, size_t kin
 {
     if (!done)
         return lii_is_null(err, "done");
-    return begin(engine, kind, kind_len, occurrence, occurrence_len, LII_RECEIPT_NONE, done, user, NULL, err);
+    return occur(engine, kind, kind_len, occurrence, occurrence_len, done, user, NULL, err);
 }
 
 li_status li_trigger_publish(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence, size_t occurrence_len,
                              li_trigger_answered done, void *user, li_error *err)
 {
     li_status status = engine && done ? lii_engine_check_fork(engine, err) : lii_is_null(err, "engine or done");
-    lii_publisher *p;
 
     if (status != LI_OK)
         return status;
-    p = lii_alloc(lii_engine_allocator(engine), sizeof *p);
-    if (!p)
-        return lii_no_memory(err, "the source event");
-    *p = (lii_publisher){ lii_engine_allocator(engine), done, user };
-    status = begin(engine, kind, kind_len, occurrence, occurrence_len, LII_RECEIPT_NONE, lii_published, p, NULL, err);
-    if (status != LI_OK)
-        lii_free(lii_engine_allocator(engine), p);
-    return status;
+    lii_settings_refresh_if_stale(engine);
+    return publish(engine, kind, kind_len, occurrence, occurrence_len, done, user, NULL, err);
 }
 
 li_status li_trigger_listen(li_engine *engine, li_trigger_heard heard, void *user)
@@ -119,14 +140,6 @@ static li_status write_member(lii_json_writer *w, const li_member *m, li_error *
     return LI_OK;
 }
 
-/* The short calls of sources.hpp end their members with "@stored". It has no value, so it is not part of the source event. */
-static lii_receipt_mode receipt_mode_of(const li_member *members, size_t n, li_trigger_answered done)
-{
-    if (done)
-        return LII_RECEIPT_NONE;
-    return n > 0 && strcmp(members[n - 1].name, "@stored") == 0 ? LII_RECEIPT_STRICT : LII_RECEIPT_NONE;
-}
-
 li_status li_trigger_occur_with(li_engine *engine, const char *kind, size_t kind_len, const li_member *members, size_t n_members,
                                 li_trigger_answered done, void *user, uint64_t *n_matched, li_error *err)
 {
@@ -148,7 +161,7 @@ li_status li_trigger_occur_with(li_engine *engine, const char *kind, size_t kind
     if (status == LI_OK && text.status != LI_OK)
         status = lii_no_memory(err, "the source event");
     if (status == LI_OK)
-        status = begin(engine, kind, kind_len, text.data, text.len, receipt_mode_of(members, n_members, done), done, user, n_matched, err);
+        status = occur(engine, kind, kind_len, text.data, text.len, done, user, n_matched, err);
     lii_buf_fini(&text);
     return status;
 }

@@ -51,15 +51,17 @@ static void unlock_and_release_receipt(lii_receipt *r)
     lii_free(lii_engine_allocator(r->engine), r);
 }
 
-li_status lii_receipt_begin(li_engine *engine, lii_receipt_mode mode, lii_receipt **outer, li_error *err)
+li_status lii_receipt_begin(li_engine *engine, int has_callback, lii_receipt **outer, li_error *err)
 {
-    int waits = mode != LII_RECEIPT_NONE && lii_engine_is_durable(engine);
+    int waits = !has_callback && (lii_engine_is_durable(engine) || lii_engine_keeps_work(engine));
     lii_receipt *r = waits ? receipt_new(engine) : NULL;
 
     if (waits && !r)
         return lii_no_memory(err, "the source event");
-    if (r) /* the batch of an outer call would be written only after the wait */
-        lii_local_batch_begin(&r->outer_batch, 0);
+    if (r) {
+        lii_kept_refresh(engine);
+        lii_local_batch_begin(&r->outer_batch, 0); /* an outer call's batch would be written only after the wait */
+    }
     *outer = open_receipt;
     open_receipt = r;
     return LI_OK;

@@ -1,4 +1,5 @@
-/* receipt.h - lets a call that reports a source event, and has no callback, wait until a durable queue has its events.
+/* receipt.h - lets a call that reports a source event, and has no callback, wait until the queue has its events.
+ * The queue in memory of an engine that imitates Lambda is not awaited, and the service retries its refusals.
  *
  * Each delivery that the calling thread starts joins the receipt, also behind a topic or a bus that forwards the event.
  * Deliveries to functions and local queues are awaited. A local stream stores its record during the call, and a remote
@@ -10,14 +11,9 @@
 
 typedef struct lii_receipt lii_receipt;
 
-typedef enum lii_receipt_mode {
-    LII_RECEIPT_NONE,  /* the call does not wait */
-    LII_RECEIPT_STRICT /* a refused event is an error of the call, as with li_trigger_publish */
-} lii_receipt_mode;
-
 /* Call these two around the deliveries. After an error of the first, do not call the second. It waits, and returns
- * status, or else the refusal. */
-li_status lii_receipt_begin(li_engine *engine, lii_receipt_mode mode, lii_receipt **outer, li_error *err);
+ * status, or else the refusal. A call with a callback does not wait, and its deliveries join no outer receipt. */
+li_status lii_receipt_begin(li_engine *engine, int has_callback, lii_receipt **outer, li_error *err);
 li_status lii_receipt_end(lii_receipt *outer, li_status status, li_error *err);
 
 /* A delivery holds this during its first attempt. */
@@ -29,9 +25,5 @@ typedef struct lii_receipt_share {
 lii_receipt_share lii_receipt_join(const li_trigger *t);
 int lii_receipt_refuse(lii_receipt_share share, li_status status); /* returns 1 if the call reports the refusal */
 void lii_receipt_leave(lii_receipt_share *share);                  /* may be repeated */
-
-/* li_s3_occur with a mode (s3.c). */
-li_status lii_s3_occur(li_engine *engine, const li_s3_occurrence *occurrence, lii_receipt_mode mode,
-                       uint64_t *n_matched, li_error *err);
 
 #endif

@@ -351,7 +351,7 @@ static li_status begin(li_engine *engine, lii_json_value object, li_trigger_answ
     return status == LI_OK ? lii_occasion_run(o, done, user, n_matched, err) : status;
 }
 
-li_status lii_s3_occur(li_engine *engine, const li_s3_occurrence *occurrence, lii_receipt_mode mode, uint64_t *n_matched, li_error *err)
+li_status li_s3_occur(li_engine *engine, const li_s3_occurrence *occurrence, uint64_t *n_matched, li_error *err)
 {
     lii_receipt *outer = NULL;
     li_s3_occurrence s3 = LI_S3_OCCURRENCE_INIT;
@@ -366,25 +366,21 @@ li_status lii_s3_occur(li_engine *engine, const li_s3_occurrence *occurrence, li
     if (status == LI_OK)
         status = lii_sends_check(lii_engine_serial(engine), "a source event", err);
     if (status == LI_OK)
+        status = lii_engine_check_send(engine, lii_engine_is_durable(engine), err);
+    if (status == LI_OK)
         status = lii_occasion_new(engine, &lii_s3_kind, NULL, 0, &o, err);
     if (status != LI_OK)
         return status;
-    if (mode != LII_RECEIPT_NONE) /* li_s3_occur must not wait for the storage */
-        lii_settings_refresh_if_stale(engine);
+    lii_settings_refresh_if_stale(engine);
     status = keep(lii_occasion_occurrence(o), &s3, err);
     if (status == LI_OK)
-        status = lii_receipt_begin(engine, mode, &outer, err);
+        status = lii_receipt_begin(engine, 0, &outer, err);
     if (status != LI_OK) {
         lii_occasion_free(o);
         return status;
     }
     status = lii_occasion_run(o, NULL, NULL, n_matched, err);
     return lii_receipt_end(outer, status, err);
-}
-
-li_status li_s3_occur(li_engine *engine, const li_s3_occurrence *occurrence, uint64_t *n_matched, li_error *err)
-{
-    return lii_s3_occur(engine, occurrence, LII_RECEIPT_NONE, n_matched, err);
 }
 
 li_status li_s3_occurrence_init(li_s3_occurrence *occurrence, size_t size)

@@ -446,6 +446,7 @@ void lii_letter_send(li_trigger *t, const char *option, li_slice body);
 /* ---- retry.c: pure; 1 and the wait before attempt number `attempts` + 1, or 0: given up */
 int lii_service_wait(const lii_service_retry *retry, li_status status, uint32_t attempts, uint64_t age_ms,
                      uint64_t *wait_ms);
+int lii_trigger_must_not_lose(const li_trigger *t);  /* its engine keeps work, and it has no dead-letter queue */
 int lii_is_client_error(li_status status);           /* another try would end the same way */
 
 /* ---- schedule.c */

@@ -4,7 +4,6 @@
 #include "json/scan.h"
 #include "json/write.h"
 #include "trigger/declare.h"
-#include "trigger/receipt.h"
 #include "wiring/wiring.h"
 
 static li_status put_trigger(li_engine *engine, const char *function, const char *kind, const char *options,
@@ -133,7 +132,7 @@ li_status li_s3_upload(li_engine *engine, const char *bucket, const char *key, u
     upload.bucket = li_z(physical_bucket(engine, bucket, name));
     upload.key = li_z(key);
     upload.object_size = size;
-    status = lii_s3_occur(engine, &upload, LII_RECEIPT_STRICT, &n_matched, err);
+    status = li_s3_occur(engine, &upload, &n_matched, err);
     if (status != LI_OK || n_matched > 0)
         return status;
     lii_harness_note(engine, "no S3 trigger matches the upload of %s to %s", key, bucket);
