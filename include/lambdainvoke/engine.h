@@ -108,7 +108,8 @@ LI_API li_status li_engine_serve(li_engine *engine, uint32_t n_workers, uint64_t
 /* Finish the running work, store its results and end the workers, within one deadline. Call li_engine_free next.
  * Stored jobs and the records of brokers wait for the next start. Due work that is only in memory still runs, except in the last quarter of
  * the time, or in the last second if that is less. Delayed events and later retries are not awaited.
- * Other threads can send until that work is done, so turn their callers away once li_engine_is_stopping says so. Then calls and events get LI_E_CLOSED.
+ * From the start, a send of an event, a message, a record or a source event that would be only in memory fails with LI_E_CLOSED, unless it comes
+ * from a handler, a callback, or a thread in poll mode while an invocation is open. Calls and stored events fail so once the running work is done.
  * Without workers, call it on your loop's thread, where it runs the handlers. It cannot interrupt those, or a call of the storage.
  *   deadline_ms  real milliseconds; 0: 8 seconds
  *   n_left       receives the number of events, messages and records that are only in memory, and are lost with the engine; may be NULL

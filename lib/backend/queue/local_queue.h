@@ -32,6 +32,7 @@ typedef struct lii_local_host {
     const li_store_ops *store;                /* a store with submit; NULL: messages are in memory only */
     void *store_self;
     lii_cluster cluster;                      /* with ops, the messages are shared with other servers (local_shared.c) */
+    li_status (*check_send)(void *owner);     /* may refuse a message that would be only in memory; may be NULL */
     void (*submitted)(void *owner);           /* called when rows wait for the store */
     void (*writing)(void *owner, int is_submit); /* called before each write or submit; may be NULL */
     void (*written)(void *owner, int is_submit, li_status status); /* called with its result; may be NULL */

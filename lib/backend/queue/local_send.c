@@ -89,6 +89,10 @@ static li_status prepare(li_local_queue *q, const li_local_send *given, prepared
         return status;
     if (*q->host.mark == 0)
         return LI_E_FORKED;
+    if (q->host.check_send && !q->host.store && !q->host.cluster.ops)
+        status = q->host.check_send(q->host.owner);
+    if (status != LI_OK)
+        return status;
     *send = *given;
     send->body = lii_measured(send->body);
     send->group = lii_measured(send->group);

@@ -60,6 +60,19 @@ int lii_stop_refuses(const li_engine *engine, int32_t type)
     return type == LI_EVENT ? !lii_inside(engine) : !lii_current(engine);
 }
 
+/* In poll mode, a thread that asks for invocations is where their handler runs. */
+static int is_of_handler(const li_engine *engine)
+{
+    return lii_inside(engine) || (lii_entered.polled == engine->serial && atomic_load(&engine->external) > 0);
+}
+
+li_status lii_engine_check_send(const li_engine *engine, int is_stored, li_error *err)
+{
+    if (is_stored || !atomic_load_explicit(&engine->is_shut_down, memory_order_relaxed) || is_of_handler(engine))
+        return LI_OK;
+    return lii_error(err, LI_E_CLOSED, LI_DETAIL_NONE, NULL, "the engine is shutting down, and would lose work that is only in memory");
+}
+
 li_status lii_stopped(li_error *err)
 {
     return lii_error(err, LI_E_CLOSED, LI_DETAIL_NONE, NULL, "the engine is being stopped");

@@ -40,6 +40,7 @@ typedef struct lii_visits {
     uint32_t n;                  /* the newest is ring[(n - 1) % LII_VISITS]; 0: the thread is in no engine */
     uint32_t n_accepting;        /* on_accepted callbacks that are running on this thread */
     uint64_t telling;            /* the serial of the engine whose journal listener runs, under the journal's lock; or 0 */
+    uint64_t polled;             /* the serial of the engine that this thread has last polled; or 0 */
     lii_visit ring[LII_VISITS];
 } lii_visits;
 

@@ -622,6 +622,9 @@ li_status lii_accept_batch(li_engine *engine, const li_event_request *requests, 
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "a batch must have 1 to 1000000 requests");
     if (lii_phase(engine) != LII_PHASE_RUNNING && lii_stop_refuses(engine, LI_EVENT))
         return lii_stopped(err);
+    if (atomic_load_explicit(&engine->is_shut_down, memory_order_relaxed) &&
+        lii_engine_check_send(engine, lii_engine_is_durable(engine), err) != LI_OK)
+        return LI_E_CLOSED;
     s.engine = engine;
     status = open_batch(&s, n, lii_now_ns(engine), &few, err);
     for (i = 0; i < n && status == LI_OK; i++)

@@ -414,6 +414,11 @@ static void owner_expired(void *owner, const char *name, uint64_t n)
                     n == 1 ? "message" : "messages");
 }
 
+static li_status owner_check_send(void *owner)
+{
+    return lii_engine_check_send(owner, 0, NULL);
+}
+
 static void owner_submitted(void *owner)
 {
     lii_queue_changed(owner);
@@ -456,6 +461,7 @@ li_status lii_local_queues_keep(li_engine *engine, const li_store_ops *store, vo
     host->max_bytes = &engine->config.local_queue_bytes;
     host->store = store->submit ? store : NULL;
     host->store_self = self;
+    host->check_send = owner_check_send;
     host->submitted = owner_submitted;
     host->writing = owner_writing;
     host->written = owner_written;

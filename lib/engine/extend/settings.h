@@ -16,6 +16,8 @@ int lii_engine_order_writes(li_engine *engine);
 li_status lii_queue_check(li_engine *engine, li_error *err);    /* the queue's own part of li_engine_check */
 int lii_queue_cannot_write(li_engine *engine);                  /* that has found an I/O error; a deleted file still works */
 void lii_engine_flush_queue(li_engine *engine); /* waits until the queue has committed what it was given */
+/* LI_E_CLOSED: a shutdown has begun, the work would not be stored, and no handler or callback sends it. err may be NULL. */
+li_status lii_engine_check_send(const li_engine *engine, int is_stored, li_error *err);
 int lii_engine_is_durable(const li_engine *engine);   /* its queue is */
 li_status lii_store_get(li_engine *engine, li_slice table, li_slice key,
                         void (*value)(void *user, const char *data, size_t len), void *user);

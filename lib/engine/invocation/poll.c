@@ -178,15 +178,14 @@ enum { N_CALLERS = sizeof((li_engine *)NULL)->locked.polls.callers / sizeof(uint
 
 static void note_caller_locked(li_engine *engine)
 {
-    static _Thread_local uint64_t noted_serial = UINT64_MAX;
     static _Thread_local uint64_t self;
     uint64_t *callers = engine->locked.polls.callers;
 
     if (lii_inside(engine))
         return;
-    if (noted_serial != engine->serial) /* a forked child has another ID, and another engine */
+    if (lii_entered.polled != engine->serial) /* a forked child has another ID, and another engine */
         self = lii_os_thread_id();
-    noted_serial = engine->serial;
+    lii_entered.polled = engine->serial;
     for (size_t i = 0; i < N_CALLERS; i++)
         if (callers[i] == self)
             return;
