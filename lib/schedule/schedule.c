@@ -22,12 +22,13 @@ struct li_schedule {
     int32_t form;       /* LI_SCHEDULE_RATE … */
     int32_t kind;
     int32_t overlap;
-    int32_t reserved;
+    int32_t fills_gaps; /* lii_schedule_fill_gaps */
     int64_t start_s;
     int64_t end_s;
     int64_t created_s;
     int64_t period_s;   /* rate */
-    int64_t at_s;       /* at; INT64_MIN: a time that the zone leaves out */
+    int64_t at_s;       /* at; the end of the gap, if it is in one */
+    int32_t is_in_gap;  /* at: the zone leaves that time out */
     lii_cron cron;
 };
 
@@ -47,6 +48,19 @@ static int64_t repeated_until(const lii_zone *zone, uint32_t i)
     return span.start + before.offset;
 }
 
+/* Whether a cron time lies among the local times that the start of span i leaves out. */
+static int has_time_in_gap(const li_schedule *s, uint32_t i)
+{
+    lii_span before, span;
+    int64_t local;
+
+    if (i == 0)
+        return 0;
+    lii_zone_span(s->zone, i, &span);
+    lii_zone_span(s->zone, i - 1, &before);
+    return lii_cron_next(&s->cron, span.start + before.offset, &local) && local < span.start + span.offset;
+}
+
 /* The first time after after_s. A span is searched from its first local time on, so what a clock change leaves out is in
  * none; what was found beyond a span's end is kept, so that later spans are mostly passed over. */
 static int cron_next(const li_schedule *s, int64_t after_s, int64_t *next_s)
@@ -62,6 +76,10 @@ static int cron_next(const li_schedule *s, int64_t after_s, int64_t *next_s)
         lii_zone_span(s->zone, i, &span);
         if (span.start > LAST_S)
             return 0;
+        if (s->fills_gaps && at <= span.start && has_time_in_gap(s, i)) {
+            *next_s = span.start;
+            return 1;
+        }
         from = (at > span.start ? at : span.start) + span.offset;
         if (s->overlap == LI_OVERLAP_ONCE && repeated_until(s->zone, i) > from)
             from = repeated_until(s->zone, i);
@@ -101,9 +119,10 @@ static int64_t like_before_2200(int64_t local_s, int64_t *moved_s)
     return local_s - *moved_s;
 }
 
-/* The first time at which a zone's clocks show local_s; INT64_MIN: they never do. */
-static int64_t first_shown(const lii_zone *zone, int64_t local_s)
+/* The first time at which a zone's clocks show local_s. If they never do, it is the time at which they jump over it. */
+static int64_t first_shown(const lii_zone *zone, int64_t local_s, int32_t *is_in_gap)
 {
+    int64_t gap_end = INT64_MIN;
     int64_t moved, local = like_before_2200(local_s, &moved);
     uint32_t i, n = lii_zone_count(zone);
     lii_span span;
@@ -114,13 +133,16 @@ static int64_t first_shown(const lii_zone *zone, int64_t local_s)
             break;
         if (local - span.offset >= span.start && local - span.offset < span.end)
             return local - span.offset + moved;
+        if (gap_end == INT64_MIN && local - span.offset < span.start)
+            gap_end = span.start + moved;
     }
-    return INT64_MIN;
+    *is_in_gap = 1;
+    return gap_end;
 }
 
 static int at_next(const li_schedule *s, int64_t after_s, int64_t *next_s)
 {
-    if (s->at_s == INT64_MIN || s->at_s <= after_s)
+    if ((s->is_in_gap && !s->fills_gaps) || s->at_s <= after_s)
         return 0;
     *next_s = s->at_s;
     return 1;
@@ -157,6 +179,11 @@ int lii_schedule_after(const li_schedule *s, int64_t base_s, int64_t after_s, in
         return 0;
     *next_s = next;
     return 1;
+}
+
+void lii_schedule_fill_gaps(li_schedule *s)
+{
+    s->fills_gaps = 1;
 }
 
 /* ---- the public functions */
@@ -246,7 +273,7 @@ static li_status parse(li_schedule *s, li_slice e, const li_schedule_options *o,
     if (end + 1 != e.len)
         return lii_expression_wrong(e, end + 1, "unexpected text after the closing parenthesis", err);
     if (s->form == LI_SCHEDULE_AT) {
-        s->at_s = first_shown(s->zone, local_s);
+        s->at_s = first_shown(s->zone, local_s, &s->is_in_gap);
         s->start_s = INT64_MIN;
         s->end_s = INT64_MAX;
     }

@@ -24,6 +24,23 @@ static li_status read_date(const li_trigger *t, const char *name, int64_t *at_s,
     return lii_option_wrong(name, err, "it must be a timestamp such as 2026-01-01T00:00:00Z");
 }
 
+static int makes_up_one(const li_trigger *t, const lii_firing *f)
+{
+    int64_t is_default = 0;
+
+    if (f->has_missed_option)
+        return f->makes_up_one;
+    li_config_get(t->engine, "schedule.missed_once", &is_default);
+    return is_default != 0;
+}
+
+/* AWS never runs a time that a clock change leaves out, or a single time that has passed at the schedule's creation. An engine
+ * that keeps work counts those as missed runs. */
+static int makes_up_any(const li_trigger *t, const lii_firing *f)
+{
+    return f->schedule && lii_engine_keeps_work(t->engine) && makes_up_one(t, f);
+}
+
 li_status lii_firing_prepare(const li_trigger *t, const char *name, int32_t kind, lii_firing *f, li_error *err)
 {
     li_schedule_options options = LI_SCHEDULE_OPTIONS_INIT;
@@ -50,6 +67,8 @@ li_status lii_firing_prepare(const li_trigger *t, const char *name, int32_t kind
     f->has_missed_option = lii_json_get(lii_json_root(t->options.ptr, t->options.len), "missed", LI_Z).type == LII_JSON_STRING;
     f->is_deleted_after = lii_slice_is(lii_option_text(t, "afterCompletion"), "DELETE");
     f->window_ms = (uint64_t)lii_option_number(t, "window") * (LI_MINUTE_NS / LI_MS_NS);
+    if (makes_up_any(t, f))
+        lii_schedule_fill_gaps(f->schedule);
     return status;
 }
 
@@ -75,16 +94,6 @@ lii_firing *lii_firing_of(const li_trigger *t)
     lii_firing *f = t->state && t->kind->code && t->kind->code->firing ? t->kind->code->firing(t) : NULL;
 
     return f && (f->schedule || f->period_ms || f->starts_now) ? f : NULL;
-}
-
-static int makes_up_one(const li_trigger *t, const lii_firing *f)
-{
-    int64_t is_default = 0;
-
-    if (f->has_missed_option)
-        return f->makes_up_one;
-    li_config_get(t->engine, "schedule.missed_once", &is_default);
-    return is_default != 0;
 }
 
 /* ---- the grid */
@@ -247,6 +256,14 @@ static li_status start_locked(lii_triggers *r, li_trigger *t, lii_firing *f, uin
     return status;
 }
 
+/* Whether the schedule's single time was over at created_ms, and runs nevertheless. */
+static int makes_up_single_time(const li_trigger *t, const lii_firing *f, uint64_t created_ms)
+{
+    lii_firing probe = *f;
+
+    return makes_up_any(t, f) && li_schedule_get_form(f->schedule) == LI_SCHEDULE_AT && !next_after(&probe, created_ms);
+}
+
 li_status lii_firing_reserve_locked(lii_triggers *r, const li_trigger *t)
 {
     li_status status = lii_firing_of(t) ? lii_heap_reserve(&r->locked.due, 1) : LI_OK;
@@ -280,6 +297,8 @@ li_status lii_firing_start_locked(lii_triggers *r, li_trigger *t, const li_trigg
         f->base_ms = t->created_ms;
     if (f->keeps_base && li_schedule_get_form(f->schedule) == LI_SCHEDULE_RATE && (f->base_ms == now_ms || f->is_created))
         after_ms = f->base_ms - 1; /* it begins at once */
+    if (is_new && makes_up_single_time(t, f, now_ms))
+        after_ms = 0;
     f->is_created = 0;
     return start_locked(r, t, f, after_ms, f->starts_now && is_new);
 }
@@ -295,7 +314,7 @@ li_status lii_firing_resume_locked(lii_triggers *r, li_trigger *t)
     f->base_ms = t->created_ms;
     f->is_unchecked = lii_last_run_is_kept(t);
     if (f->is_unchecked && t->stored_ms != 0)
-        done_ms = t->stored_ms;
+        done_ms = makes_up_single_time(t, f, t->created_ms) ? 0 : t->stored_ms;
     else if (f->is_unchecked && makes_up_one(t, f)) /* a row from before 0.5 */
         done_ms = t->created_ms;
     return start_locked(r, t, f, go_on_after(f, done_ms, now_ms), 0);
@@ -581,13 +600,16 @@ static void send_run(li_trigger *t, grid_run run)
         sending_over(&d->timer);
 }
 
-/* EventBridge's rules and schedules have a retry policy and a dead-letter queue instead. Runs in a flexible window are retried
- * from memory too (deliver.c), because they come in any order, and a rewind would repeat later ones. */
+/* EventBridge's rules and schedules have a retry policy and a dead-letter queue instead, unless the end of those retries would lose
+ * the run. Runs in a flexible window are retried from memory too (deliver.c), because they come in any order, and a rewind would
+ * repeat later ones. */
 static int repeats_refused_runs(const li_trigger *t)
 {
     const lii_kind_code *code = t->kind->code;
+    const lii_firing *f = lii_firing_of(t);
+    int has_retry_policy = code->retry && !(lii_trigger_must_not_lose(t) && makes_up_one(t, f));
 
-    return t->type == LI_EVENT && !code->retry && !code->fired && lii_firing_of(t)->window_ms == 0;
+    return t->type == LI_EVENT && !has_retry_policy && !code->fired && f->window_ms == 0;
 }
 
 /* Whether a run can wait in memory, and a restart could make up for it. */
