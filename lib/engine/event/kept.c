@@ -71,9 +71,8 @@ static int32_t count_failed_row(void *user, li_slice key, li_slice value)
 static void end_census(census *c, tally *most_events, tally *most_bytes)
 {
     lii_table_slot *slot;
-    size_t i = 0;
 
-    while ((slot = lii_table_next(&c->tallies, &i)) != NULL) {
+    for (size_t i = 0; (slot = lii_table_next(&c->tallies, &i)) != NULL; i++) {
         const tally *t = slot->value;
 
         if (t->amount.events > most_events->amount.events)
