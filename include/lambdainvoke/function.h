@@ -95,7 +95,7 @@ typedef struct li_function_spec {
     void *user;                    /* handed to all three */
     const li_executor *executor;   /* instead of the handlers; copied; NULL: none */
     int64_t reserved_concurrency;  /* 0 and more, or LI_UNRESERVED: none; read from the store: as it was set */
-    uint32_t timeout_ms;           /* up to limits.timeout_max_ms; 0: the engine's default, which is 3 seconds, or an hour in a job queue */
+    uint32_t timeout_ms;           /* up to limits.timeout_max_ms; 0 registers the default: 3 seconds, or an hour in a job queue */
     uint32_t memory_mb;            /* 128..10240; default 128 (reported, not enforced in process) */
     int32_t run_on;                /* LI_RUN_* */
     uint32_t flags;                /* LI_FUNCTION_* */

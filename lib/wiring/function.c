@@ -177,9 +177,6 @@ static li_status check_option_arguments(int32_t which, int64_t number, const cha
     if (takes_target ? !target || number != 0 : target != NULL)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "target", "the option %s needs %s", name,
                          takes_target ? "a target, and the number 0" : "a number, and NULL as the target");
-    if (which == LI_OPTION_TIMEOUT_MS && number < 1)
-        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_TIMEOUT, "timeout_ms",
-                         "timeout_ms must be at least 1, but is %lld", (long long)number);
     if (which >= LI_OPTION_BACKOFF_MS && number < 0)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "number", "the option %s must be 0 or more, but is %lld",
                          name, (long long)number);

@@ -204,8 +204,6 @@ li_status li_function_update(li_engine *engine, const li_function_spec *spec, ui
     }
     if (!(mask & LI_FUNCTION_SET_TIMEOUT))
         s.timeout_ms = 1;        /* what is not taken over is not looked at */
-    if (status == LI_OK && s.timeout_ms == 0)
-        s.timeout_ms = lii_engine_default_timeout_ms(engine);
     if (status == LI_OK)
         status = check_before_merge(engine, s, err);
     if (status == LI_OK && (mask & LI_FUNCTION_SET_DEAD_LETTER))
