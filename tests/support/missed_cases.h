@@ -46,7 +46,7 @@ END_TEST
 
 START_TEST(test_a_restart_skips_only_the_runs_that_are_over_a_minute_late)
 {
-    static const char hourly[] = "{\"expression\":\"cron(0 * * * ? *)\"}";
+    static const char hourly[] = "{\"expression\":\"cron(0 * * * ? *)\",\"missed\":\"none\"}";
 
     set_date(TODAY_MS + MINUTE_MS);
     rig_open();
@@ -63,13 +63,60 @@ END_TEST
 
 START_TEST(test_the_setting_missed_once_is_the_default_of_the_option)
 {
-    const char *options = _i == 0 ? HOURLY "}" : HOURLY ",\"missed\":\"none\"}";
+    const char *options = _i == 1 ? HOURLY ",\"missed\":\"none\"}" : HOURLY "}";
 
     rig_open();
     put_schedule(options);
     restart_at(2 * HOUR_MS + 20 * MINUTE_MS, options);
-    ck_assert_int_eq(li_config_set(rig.w.engine, "schedule.missed_once", 1, NULL), LI_OK);
+    if (_i == 2)
+        ck_assert_int_eq(li_config_set(rig.w.engine, "schedule.missed_once", 0, NULL), LI_OK);
     await_runs(_i == 0 ? 1 : 0);
+}
+END_TEST
+
+#define PASSED "{\"expression\":\"at(2026-12-24T18:00:00)\""
+
+/* In the second case, the first process ends before it runs anything. */
+START_TEST(test_a_single_time_that_has_passed_runs_once)
+{
+    rig_open();
+    put_schedule(PASSED "}");
+    if (_i == 0)
+        await_runs(1);
+    for (int hours = 1; hours <= 2; hours++) {
+        restart_at(hours * HOUR_MS, PASSED "}");
+        await_runs(1);
+    }
+    check_contains(rig.event, "2026-12-24T18:00:00");
+}
+END_TEST
+
+START_TEST(test_a_single_time_that_has_passed_can_be_skipped)
+{
+    rig_open();
+    put_schedule(PASSED ",\"missed\":\"none\"}");
+    await_runs(0);
+}
+END_TEST
+
+/* On 2027-03-28 at 01:00 UTC, Berlin's clocks go from 02:00 to 03:00. */
+START_TEST(test_the_times_that_summer_time_leaves_out_run_once)
+{
+    static const char *const options[] = {
+        "{\"expression\":\"cron(15,45 2 28 3 ? *)\",\"timezone\":\"Europe/Berlin\"}",
+        "{\"expression\":\"at(2027-03-28T02:30:00)\",\"timezone\":\"Europe/Berlin\"}",
+    };
+    const int64_t change_ms = 86 * DAY_MS + HOUR_MS;
+
+    rig_open();
+    put_schedule(options[_i]);
+    restart_at(change_ms - MINUTE_MS, options[_i]);
+    await_runs(0);
+    restart_at(change_ms + 1000, options[_i]);
+    await_runs(1);
+    check_contains(rig.event, "2027-03-28T01:00:00");
+    restart_at(change_ms + DAY_MS, options[_i]);
+    await_runs(1);
 }
 END_TEST
 
@@ -188,7 +235,10 @@ static void add_missed_cases(TCase *tcase)
     tcase_add_test(tcase, test_a_run_with_a_unique_key_is_not_repeated_after_its_job_has_ended);
     tcase_add_test(tcase, test_the_missed_runs_of_a_restart_are_replaced_by_one);
     tcase_add_test(tcase, test_a_restart_skips_only_the_runs_that_are_over_a_minute_late);
-    tcase_add_loop_test(tcase, test_the_setting_missed_once_is_the_default_of_the_option, 0, 2);
+    tcase_add_loop_test(tcase, test_the_setting_missed_once_is_the_default_of_the_option, 0, 3);
+    tcase_add_loop_test(tcase, test_a_single_time_that_has_passed_runs_once, 0, 2);
+    tcase_add_test(tcase, test_a_single_time_that_has_passed_can_be_skipped);
+    tcase_add_loop_test(tcase, test_the_times_that_summer_time_leaves_out_run_once, 0, 2);
     tcase_add_test(tcase, test_a_missed_run_survives_a_change_of_the_input);
     tcase_add_test(tcase, test_runs_of_a_disabled_schedule_are_not_missed);
     tcase_add_test(tcase, test_a_run_is_not_repeated_after_a_kill);

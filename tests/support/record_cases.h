@@ -160,18 +160,21 @@ START_TEST(test_a_dead_letter_outlasts_an_outage_and_a_restart)
 }
 END_TEST
 
-START_TEST(test_a_record_has_25_attempts_over_restarts_and_is_discarded_with_a_warning)
+START_TEST(test_a_record_is_retried_daily_over_restarts_until_it_is_taken)
 {
     begin_outage(LI_E_IO);
     submit("scripted", "{}", NULL);
     advance_s(&w, 5 * DAY_S);
     restart_job_queue();
     advance_s(&w, 25 * DAY_S);
-    ck_assert_int_eq(ledger.n_calls, 25);
+    ck_assert_int_eq(ledger.n_calls, 44);
     ck_assert_uint_eq(ledger.called_ms[1], 5000);
-    ck_assert_uint_eq(ledger.called_ms[24] - ledger.called_ms[23], DAY_S * 1000);
-    check_contains(warnings, "discarded the success record for " LEDGER " after 25 attempts: input/output error");
-    ck_assert_uint_eq(metrics_of("scripted").destination_delivery_failures, 1);
+    ck_assert_uint_eq(ledger.called_ms[31] - ledger.called_ms[30], DAY_S * 1000);
+    ledger.status = LI_OK;
+    advance_s(&w, DAY_S);
+    ck_assert_int_eq(ledger.n_received, 1);
+    ck_assert_ptr_null(strstr(warnings, "discarded"));
+    ck_assert_uint_eq(metrics_of("scripted").destination_delivery_failures, 0);
     ck_assert_uint_eq(li_engine_pending(w.engine, NULL, NULL), 0);
 }
 END_TEST
@@ -192,34 +195,49 @@ START_TEST(test_the_journal_names_the_function_after_the_record_is_gone)
 
     begin_outage(LI_E_IO);
     MUST(li_config_set(w.engine, "journal.steps", 1, &why));
-    MUST(li_config_set(w.engine, "delivery.attempts", 2, &why));
     memset(payload, '1', sizeof payload - 1);
     payload[0] = payload[sizeof payload - 2] = '"';
     submit("scripted", payload, NULL);
+    advance_s(&w, 1);
+    ledger.status = LI_E_INVALID;
     advance_s(&w, HOUR_S);
     li_journal_each(w.engine, 0, count_delivery_line, &n_lines);
     ck_assert_int_eq(n_lines, 3);
 }
 END_TEST
 
-START_TEST(test_the_users_delivery_settings_and_a_final_error_end_the_retries)
+/* With delivery.queued at 0, the first attempts are made from memory. */
+START_TEST(test_no_delivery_setting_and_no_error_discards_a_record)
 {
     begin_outage(LI_E_BUSY);
     ledger.error = "HTTP 503";
+    MUST(li_config_set(w.engine, "delivery.queued", _i, &why));
     MUST(li_config_set(w.engine, "delivery.attempts", 3, &why));
     MUST(li_config_set(w.engine, "delivery.wait_ms", 100, &why));
     submit("scripted", "{}", NULL);
     advance_s(&w, DAY_S);
-    ck_assert_int_eq(ledger.n_calls, 3);
     ck_assert_uint_eq(ledger.called_ms[2], 300);
     check_contains(warnings, "for a retry: HTTP 503");
-    check_contains(warnings, "after 3 attempts: HTTP 503");
     ledger.error = NULL;
     ledger.status = LI_E_DENIED;
     submit("scripted", "{}", NULL);
     advance_s(&w, DAY_S);
-    ck_assert_int_eq(ledger.n_calls, 4);
-    check_contains(warnings, "after 1 attempt: access denied");
+    ck_assert_uint_eq(metrics_of(NULL).queued_records, 2);
+    ledger.status = LI_OK;
+    advance_s(&w, DAY_S);
+    ck_assert_int_eq(ledger.n_received, 2);
+    ck_assert_ptr_null(strstr(warnings, "discarded"));
+}
+END_TEST
+
+START_TEST(test_a_callback_can_discard_its_record)
+{
+    begin_outage(LI_E_INVALID);
+    submit("scripted", "{}", NULL);
+    advance_s(&w, DAY_S);
+    ck_assert_int_eq(ledger.n_calls, 1);
+    check_contains(warnings, "discarded the success record for " LEDGER " after 1 attempt");
+    ck_assert_uint_eq(metrics_of("scripted").destination_delivery_failures, 1);
 }
 END_TEST
 
@@ -463,8 +481,9 @@ static inline void add_record_cases(TCase *tcase)
 {
     tcase_add_loop_test(tcase, test_a_record_outlasts_an_outage_and_a_restart, 0, 4);
     tcase_add_test(tcase, test_a_dead_letter_outlasts_an_outage_and_a_restart);
-    tcase_add_test(tcase, test_a_record_has_25_attempts_over_restarts_and_is_discarded_with_a_warning);
-    tcase_add_test(tcase, test_the_users_delivery_settings_and_a_final_error_end_the_retries);
+    tcase_add_test(tcase, test_a_record_is_retried_daily_over_restarts_until_it_is_taken);
+    tcase_add_loop_test(tcase, test_no_delivery_setting_and_no_error_discards_a_record, 0, 2);
+    tcase_add_test(tcase, test_a_callback_can_discard_its_record);
     tcase_add_test(tcase, test_waiting_records_hold_no_key_no_lease_and_no_limit);
     tcase_add_test(tcase, test_a_record_waits_for_its_destination_to_be_registered);
     tcase_add_test(tcase, test_a_record_that_the_full_queue_refuses_waits_with_its_event);

@@ -919,7 +919,7 @@ START_TEST(test_inv_335_a_time_out_is_1_ms_to_30_minutes)
     ck_assert_int_eq(li_function_register(w.engine, &spec, NULL, &err), LI_E_VALIDATION);
     ck_assert_int_eq(err.detail, LI_DETAIL_TIMEOUT);
     spec.timeout_ms = 0;
-    ck_assert_int_eq(li_function_register(w.engine, &spec, NULL, &err), LI_E_VALIDATION);
+    ck_assert_int_eq(li_function_update(w.engine, &spec, LI_FUNCTION_SET_TIMEOUT, &err), LI_E_VALIDATION);
 }
 END_TEST
 

@@ -775,14 +775,15 @@ START_TEST(test_rel_110_a_source_reports_its_own_outage)
 }
 END_TEST
 
-START_TEST(test_an_upload_is_retried_while_the_queue_denies_access)
+START_TEST(test_an_upload_fails_as_an_outage_while_the_queue_denies_access)
 {
     add_function(w.engine, "resize", handle, NULL);
     OK(li_function_on_upload(w.engine, "resize", "uploads", NULL));
     fail_calls("queue.", ALWAYS, LI_E_DENIED);
-    OK(li_s3_upload(w.engine, "uploads", "cat.jpg", 1, NULL));
+    ck_assert_int_eq(li_s3_upload(w.engine, "uploads", "cat.jpg", 1, NULL), LI_E_IO);
     advance_s(&w, 100);
     recover();
+    OK(li_s3_upload(w.engine, "uploads", "cat.jpg", 1, NULL));
     advance_s(&w, 30);
     ck_assert_int_eq(n_runs, 1);
 }
@@ -1145,7 +1146,7 @@ Suite *suite_outages(void)
                         sizeof silences / sizeof silences[0]);
     tcase_add_loop_test(t, test_a_failed_call_is_not_in_flight, 0, N_ROWS);
     tcase_add_test(t, test_a_put_that_waits_for_a_step_is_no_outage);
-    tcase_add_test(t, test_an_upload_is_retried_while_the_queue_denies_access);
+    tcase_add_test(t, test_an_upload_fails_as_an_outage_while_the_queue_denies_access);
     suite_add_tcase(suite, t);
     tcase_set_timeout(real, 60);
     tcase_add_checked_fixture(real, reset, NULL);

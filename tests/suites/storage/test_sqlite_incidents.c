@@ -6,6 +6,7 @@
 #include <lambdainvoke/durable.h>
 #include <lambdainvoke/sqlite.h>
 
+#include "base/private.h"
 #include "support/stepped_clock.h"
 
 #define MUST(call) ck_assert_msg((call) == LI_OK, "%s: %s", #call, rig.err.text)
@@ -181,15 +182,28 @@ static void set_queue_full(int is_full)
     MUST(li_config_set(rig.w.engine, "limits.queued_bytes", is_full ? 1 : 1 << 20, &rig.err));
 }
 
+static void ignore_answer(void *user, const li_trigger_answer *answer)
+{
+    (void)user;
+    (void)answer;
+}
+
+/* Only the server's engine retries refused source events from memory, and only for a caller that does not wait. */
+static void open_like_server(void)
+{
+    rig_open();
+    li_private_engine_imitate_lambda(rig.w.engine);
+}
+
 static li_status report_upload(void)
 {
-    return li_trigger_occur(rig.w.engine, "s3", LI_Z, "{\"bucket\":\"uploads\",\"key\":\"cat.jpg\"}", LI_Z, NULL,
-                            &rig.err);
+    return li_trigger_occur_begin(rig.w.engine, "s3", LI_Z, "{\"bucket\":\"uploads\",\"key\":\"cat.jpg\"}", LI_Z,
+                                  ignore_answer, NULL, &rig.err);
 }
 
 START_TEST(test_a_refused_upload_is_retried_and_one_over_the_limit_fails)
 {
-    rig_open();
+    open_like_server();
     MUST(li_config_set(rig.w.engine, "limits.deliveries", 2, &rig.err));
     MUST(li_function_on_upload(rig.w.engine, "job", "uploads", &rig.err));
     set_queue_full(1);
@@ -208,7 +222,7 @@ END_TEST
 
 START_TEST(test_uploads_that_wait_at_an_exit_are_logged_and_counted)
 {
-    rig_open();
+    open_like_server();
     MUST(li_function_on_upload(rig.w.engine, "job", "uploads", &rig.err));
     set_queue_full(1);
     for (int i = 0; i < 3; i++)
@@ -238,27 +252,46 @@ static const struct {
     { SCHEDULER("\"at(2027-01-01T01:00:00)\",\"afterCompletion\":\"DELETE\"" MAKE_UP), 200, 1 },
 };
 
-static void restart_and_pass_an_hour(void)
+static void restart_and_pass_an_hour(void (*open_engine)(void))
 {
     rig_close();
-    rig_open();
+    open_engine();
     MUST(li_services_add(rig.w.engine, &rig.err));
     set_queue_full(0);
     pass_seconds(2);
     pass_time(HOUR_MS);
 }
 
+/* A stored engine makes up each of these runs. */
 START_TEST(test_a_run_that_waits_in_memory_at_an_exit_counts_as_missed)
 {
-    rig_open();
-    MUST(li_function_on(rig.w.engine, "job", waiting_runs[_i].kind, waiting_runs[_i].options, &rig.err));
+    int is_server = _i % 2;
+    int at = _i / 2;
+    void (*open_engine)(void) = is_server ? open_like_server : rig_open;
+
+    open_engine();
+    MUST(li_function_on(rig.w.engine, "job", waiting_runs[at].kind, waiting_runs[at].options, &rig.err));
     set_queue_full(1);
     pass_time(HOUR_MS);
-    pass_seconds(waiting_runs[_i].outage_s);
+    pass_seconds(waiting_runs[at].outage_s);
     for (int i = 0; i < 2; i++) {
-        restart_and_pass_an_hour();
-        ck_assert_int_eq(rig.n_runs, waiting_runs[_i].n_runs);
+        restart_and_pass_an_hour(open_engine);
+        ck_assert_int_eq(rig.n_runs, is_server ? waiting_runs[at].n_runs : 1);
     }
+}
+END_TEST
+
+START_TEST(test_a_scheduled_run_outlasts_the_retries_of_its_service)
+{
+    rig_open();
+    MUST(li_function_on(rig.w.engine, "job", SCHEDULER("\"at(2027-01-01T01:00:00)\""), &rig.err));
+    set_queue_full(1);
+    for (int i = 0; i < 200; i++)
+        pass_time(HOUR_MS);
+    set_queue_full(0);
+    pass_seconds(2);
+    ck_assert_int_eq(rig.n_runs, 1);
+    ck_assert_int_eq(count_warnings("is lost"), 0);
 }
 END_TEST
 
@@ -266,7 +299,7 @@ START_TEST(test_a_later_run_does_not_hide_one_that_waits_for_a_retry)
 {
     int is_retried = _i;
 
-    rig_open();
+    open_like_server();
     MUST(li_function_on(rig.w.engine, "job", SCHEDULER("\"cron(0,10 1 * * ? *)\"" MAKE_UP), &rig.err));
     set_queue_full(1);
     pass_time(HOUR_MS);
@@ -277,7 +310,7 @@ START_TEST(test_a_later_run_does_not_hide_one_that_waits_for_a_retry)
     if (is_retried)
         pass_time(HOUR_MS);
     rig.skipped_ms += 10 * MINUTE_MS; /* beyond the idempotency key */
-    restart_and_pass_an_hour();
+    restart_and_pass_an_hour(open_like_server);
     ck_assert_int_eq(rig.n_runs, 2);
 }
 END_TEST
@@ -287,8 +320,8 @@ static const struct {
     int outage_s, restarts, n_runs;
 } refused_runs[] = {
     { "{\"expression\":\"rate(1 hour)\"}", 13, 0, 1 },
-    { "{\"expression\":\"rate(1 hour)\"}", 200, 0, 0 },
-    { "{\"expression\":\"rate(1 hour)\",\"missed\":\"one\"}", 4 * 3600, 0, 1 },
+    { "{\"expression\":\"rate(1 hour)\",\"missed\":\"none\"}", 200, 0, 0 },
+    { "{\"expression\":\"rate(1 hour)\"}", 4 * 3600, 0, 1 },
     { "{\"expression\":\"rate(1 hour)\",\"missed\":\"one\"}", 200, 1, 1 },
     { "{\"expression\":\"at(2027-01-01T01:00:00)\",\"missed\":\"one\",\"afterCompletion\":\"DELETE\"}", 200, 1, 1 },
 };
@@ -365,9 +398,10 @@ static const struct {
 } letters[] = {
     { NULL, 0, LI_E_BUSY, 1 },
     { NULL, 0, LI_E_IO, 1 },
-    { NULL, 0, LI_E_DENIED, 0 },
-    { "delivery.queued", 0, LI_E_BUSY, 0 },
-    { "delivery.attempts", 3, LI_E_BUSY, 0 },
+    { NULL, 0, LI_E_DENIED, 1 },
+    { "delivery.queued", 0, LI_E_BUSY, 1 },
+    { "delivery.attempts", 3, LI_E_BUSY, 1 },
+    { NULL, 0, LI_E_INVALID, 0 },
 };
 
 START_TEST(test_a_dead_letter_waits_through_an_outage_and_a_restart_by_default)
@@ -541,13 +575,14 @@ Suite *suite_sqlite_incidents(void)
     tcase_add_test(tcase, test_suspects_hold_up_other_jobs_for_30_seconds_in_all);
     tcase_add_test(tcase, test_a_refused_upload_is_retried_and_one_over_the_limit_fails);
     tcase_add_loop_test(tcase, test_a_scheduled_run_that_the_queue_refuses_counts_as_missed, 0, 5);
-    tcase_add_loop_test(tcase, test_a_dead_letter_waits_through_an_outage_and_a_restart_by_default, 0, 5);
+    tcase_add_loop_test(tcase, test_a_dead_letter_waits_through_an_outage_and_a_restart_by_default, 0, 6);
     tcase_add_test(tcase, test_rel_110_a_write_error_fails_the_check_until_a_trial_write_succeeds);
     tcase_add_test(tcase, test_a_durable_step_is_not_repeated_while_its_checkpoint_cannot_be_written);
     tcase_add_test(tcase, test_a_checkpoint_that_does_not_fit_holds_up_only_its_own_execution);
     tcase_add_loop_test(tcase, test_a_kill_repeats_no_slow_job_that_has_finished_without_workers, 0, 2);
     tcase_add_test(tcase, test_uploads_that_wait_at_an_exit_are_logged_and_counted);
-    tcase_add_loop_test(tcase, test_a_run_that_waits_in_memory_at_an_exit_counts_as_missed, 0, 7);
+    tcase_add_loop_test(tcase, test_a_run_that_waits_in_memory_at_an_exit_counts_as_missed, 0, 14);
+    tcase_add_test(tcase, test_a_scheduled_run_outlasts_the_retries_of_its_service);
     tcase_add_loop_test(tcase, test_a_later_run_does_not_hide_one_that_waits_for_a_retry, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
