@@ -4,11 +4,12 @@
  * li_mapping_create creates a mapping of a stream, with ordering, retries, limits, partial batch responses and an
  * on-failure destination.
  *
- * A local stream has the ARN arn:PARTITION:kinesis:REGION:ACCOUNT:stream/NAME. It is kept in memory, unless the setting
- * local_sources.store is 1 when it is created. Then its shards and records are written to the engine's store before a
- * call returns, and a stream of the same name has them after a restart. The same applies to Kafka topics, which this
- * API calls logs. Calls that change them can then fail with the errors of the store. With the setting
- * local_queues.auto, a mapping creates the stream, topic or queue that its ARN names if it does not exist.
+ * A local stream has the ARN arn:PARTITION:kinesis:REGION:ACCOUNT:stream/NAME. An engine with a durable queue and a
+ * store, as on SQLite, stores its shards and records, and a stream of the same name has them after a restart. A call
+ * that changes them waits for the commit, which concurrent puts share, and can fail with the errors of the store. The
+ * same applies to Kafka topics, which this API calls logs. An engine on PostgreSQL refuses both, because processes
+ * cannot share them. With the setting local_queues.auto, a mapping creates the stream, topic or queue that its ARN
+ * names if it does not exist.
  *
  * To read from sources on other servers, add a finder with li_source_finder_add. */
 #ifndef LAMBDAINVOKE_SOURCES_H
@@ -98,7 +99,9 @@ typedef struct li_local_stream li_local_stream;
 typedef struct li_local_stream_options {
     size_t size;
     li_slice name; /* 1..128 of [a-zA-Z0-9_.-]; required */
-    /* RetentionPeriodHours in milliseconds; older records are deleted, even unread ones (default: one day) */
+    /* RetentionPeriodHours in milliseconds; older records are deleted, even unread ones. The default, 0, is one day.
+     * In a stored engine or a job queue, the default spares the records that a mapping has not finished, even a
+     * disabled one, and deletes nothing before the engine's first run */
     uint64_t retention_ms;
     /* of all records (default: 268435456, which stands for the setting limits.local_stream_bytes) */
     uint64_t max_bytes;
@@ -107,7 +110,7 @@ typedef struct li_local_stream_options {
     uint32_t reserved; /* 0 */
 } li_local_stream_options;
 #define LI_LOCAL_STREAM_OPTIONS_INIT \
-    { sizeof(li_local_stream_options), { NULL, 0 }, 86400000u, 268435456u, 1u, 0u }
+    { sizeof(li_local_stream_options), { NULL, 0 }, 0u, 268435456u, 1u, 0u }
 LI_API li_status li_local_stream_options_init(li_local_stream_options *options, size_t size);
 
 /* Create a local stream. The engine owns it.
@@ -162,7 +165,8 @@ LI_API const char *li_local_stream_get_arn(const li_local_stream *stream);
  * At max_bytes, a stream deletes the oldest records that all of its mappings have finished. It never deletes unread
  * records to make room.
  * Errors: LI_E_VALIDATION the key is invalid; LI_E_TOO_LARGE the record exceeds 10 MiB or max_bytes; LI_E_FULL the
- *         stream is full of unread records; LI_E_NOMEM. Threads: any, also inside a handler. */
+ *         stream is full of unread records; LI_E_NOMEM; errors of the store.
+ * Threads: any, also inside a handler. */
 LI_API li_status li_local_stream_put(li_local_stream *stream, const char *key, size_t key_len, const char *data,
                                      size_t data_len, char sequence[24]);
 
@@ -193,7 +197,7 @@ LI_API li_status li_local_stream_merge(li_local_stream *stream, uint32_t shard, 
 /* ---- local DynamoDB streams. A mapping of one receives events in DynamoDB's format. There is no table behind it: the
  * caller reports each change of an item. Its ARN is
  * arn:PARTITION:dynamodb:REGION:ACCOUNT:table/TABLE/stream/2026-01-01T00:00:00.000, and its name is the part after
- * "table/". It has one shard at first, keeps records for a day, and is stored as other local streams are. */
+ * "table/". It has one shard at first, has the default retention, and is stored as other local streams are. */
 enum { LI_VIEW_NEW_AND_OLD_IMAGES = 0, LI_VIEW_NEW_IMAGE = 1, LI_VIEW_OLD_IMAGE = 2, LI_VIEW_KEYS_ONLY = 3 };
 
 typedef struct li_local_table_options {

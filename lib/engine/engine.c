@@ -523,6 +523,11 @@ LII_COLD int lii_engine_is_shared(const li_engine *engine)
     return (engine->queue_ops.caps & LI_QUEUE_SHARED) != 0;
 }
 
+int lii_engine_has_run(const li_engine *engine)
+{
+    return atomic_load(&engine->has_run);
+}
+
 lii_stage lii_engine_stage(const li_engine *engine)
 {
     if (atomic_load(&engine->has_pruned))

@@ -44,6 +44,7 @@ typedef enum lii_stage {
     LII_STAGE_PRUNED     /* never a declaration, or a second prune would declare what customers have made */
 } lii_stage;
 lii_stage lii_engine_stage(const li_engine *engine);
+int lii_engine_has_run(const li_engine *engine); /* it has been started or stepped, or has been asked for an invocation */
 void lii_engine_note_prune(li_engine *engine);
 const atomic_llong *lii_engine_setting(li_engine *engine, const char *name);   /* for hot paths, instead of li_config_get; the name must exist */
 const li_codec *lii_engine_codec(const li_engine *engine);

@@ -209,7 +209,6 @@ static li_status furnish(server *s, generation *g, int is_rehearsal, li_error *e
     if (status == LI_OK)
         status = li_durable_add(g->engine, err);
     li_config_set(g->engine, "local_queues.auto", 1, NULL);
-    li_config_set(g->engine, "local_sources.store", s->context.options.data != NULL, NULL);
     li_config_set(g->engine, "history.bytes", HISTORY_BYTES, NULL);
     if (!s->context.options.admin)       /* only the admin routes show payloads */
         li_config_set(g->engine, "history.payload_bytes", 0, NULL);

@@ -6,6 +6,7 @@
 
 #include "backend/queue/local_queue.h"
 #include "base/format/names.h"
+#include "base/stream_submit.h"
 #include "trigger/dispatch.h"
 
 int lii_has_target(const li_trigger *t)
@@ -130,15 +131,16 @@ static void forwarded(void *user, li_status status)
         lii_engine_count_delivery(engine, -1);
 }
 
-static li_status put_into_stream(li_engine *engine, const li_record *r)
+static li_status put_into_stream(forwarding *f)
 {
+    const li_record *r = &f->record;
     const char *name = strrchr(r->target.ptr, '/');
     li_local_stream *stream;
 
-    if (!name || li_local_stream_get(engine, name + 1, LI_Z, &stream) != LI_OK ||
+    if (!name || li_local_stream_get(f->engine, name + 1, LI_Z, &stream) != LI_OK ||
         !lii_slice_is(r->target, li_local_stream_get_arn(stream)))
         return LI_E_NOT_FOUND;
-    return li_local_stream_put(stream, r->group.ptr, r->group.len, r->body.ptr, r->body.len, NULL);
+    return lii_stream_submit(stream, r->group, r->body, forwarded, f);
 }
 
 /* A local topic takes precedence over an endpoint for SNS, because its subscriptions are here. */
@@ -158,8 +160,8 @@ static li_status put(forwarding *f)
             lii_engine_count_delivery(f->engine, 1);
         return lii_destination_put(f->entry, r, forwarded, f);
     }
-    if (lii_arn_is_of(r->target.ptr, r->target.len, "kinesis") && (status = put_into_stream(f->engine, r)) == LI_OK)
-        forwarded(f, LI_OK);
+    if (lii_arn_is_of(r->target.ptr, r->target.len, "kinesis"))
+        return put_into_stream(f);
     return status;
 }
 

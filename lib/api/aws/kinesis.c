@@ -265,7 +265,8 @@ li_status li_private_stream_deploy(li_api *api, const char *name, const cJSON *p
                               RETENTION_MIN_HOURS, RETENTION_MAX_HOURS, lii_aws_shown(retention, shown));
     if (status != LI_OK)
         return lii_aws_to_error(status, &error, err);
-    o.retention_ms = (uint64_t)hours * 3600 * 1000;
+    if (retention)
+        o.retention_ms = (uint64_t)hours * 3600 * 1000;
     return li_private_stream_put(api->engine, &o, err);
 }
 

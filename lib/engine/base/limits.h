@@ -84,7 +84,7 @@
     X(bus_source, "destination.bus_source", 0, 0, 1, "1: records on an event bus have the source aws.lambda, not lambda")                 \
     X(auto_queues, "local_queues.auto", 0, 0, 1, "1: a local queue is created automatically when its ARN is first used")                  \
     X(store_sources, "local_sources.store", 0, 0, 1,                                                                                      \
-      "1: local streams and Kafka topics that are created from now on keep their contents in the store; each put waits for its commit")   \
+      "1: an engine without a durable queue also keeps new local streams and Kafka topics in its store; with SQLite they always are")     \
     X(shift_times, "durable.shift_times", 1, 0, 1,                                                                                        \
       "1: times that a durable function receives are moved to the machine's clock; set 0 if the handler's clock is the virtual one")      \
     X(outcomes, "outcomes.events", 1024, 0, 10000000, "number of accepted events whose outcome is remembered")                            \

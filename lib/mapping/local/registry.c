@@ -337,28 +337,26 @@ static li_status refuse_in_cluster(const li_local_stream *s, li_error *err)
         noun_of(s->kind), s->name, real_service_of(s->kind), s->kind->service);
 }
 
-/* Where jobs and queues survive a restart, users expect the same of a stream. */
-static void warn_of_unstored_stream(const li_local_stream *s)
+/* Where jobs survive a restart, users expect the same of a stream. A cluster has refused it already. */
+static void warn_of_unshared_stream(const li_local_stream *s)
 {
-    if (lii_engine_is_shared(s->engine))
+    if (lii_engine_is_shared(s->engine) || li_settings_is_shared(s->engine))
         lii_log(
             lii_engine_logger(s->engine), LI_LOG_WARN,
             "%s %s is in the memory of this process only: the shared database does not store its contents, so they are lost when the process exits",
             noun_of(s->kind), s->name);
-    else if (lii_engine_is_durable(s->engine) && lii_store_is_given(s->engine))
-        lii_log(lii_engine_logger(s->engine), LI_LOG_WARN,
-                "%s %s is only in memory, so a restart loses its unread records; "
-                "set local_sources.store to 1 before you add it",
-                noun_of(s->kind), s->name);
 }
 
+/* The stored mappings are loaded first, because the stream must not delete the records that they need (needed.c). */
 li_status lii_stream_register(li_local_stream *s, li_local_stream **stream, li_error *err)
 {
     registry *all = registry_of(s->engine);
     li_local_stream *there = NULL;
-    li_status status = LI_E_NOMEM;
+    li_status status = all ? LI_OK : LI_E_NOMEM;
 
-    if (all) {
+    if (status == LI_OK && lii_engine_keeps_work(s->engine))
+        status = lii_mappings_get(s->engine, &s->mappings, err);
+    if (status == LI_OK) {
         pthread_mutex_lock(&all->lock);
         there = lii_table_get(&all->by_name, s->name, strlen(s->name));
         if (there)
@@ -392,7 +390,7 @@ li_status lii_stream_register(li_local_stream *s, li_local_stream **stream, li_e
         return status;
     }
     if (!s->table[0])
-        warn_of_unstored_stream(s);
+        warn_of_unshared_stream(s);
     lii_wake_waiting_mappings(s->engine);
     return LI_OK;
 }
@@ -409,7 +407,7 @@ li_status li_local_stream_describe(li_local_stream *s, li_local_stream_info *out
     info.is_log = s->kind->is_topic;
     info.created_ms = s->created_ms;
     pthread_mutex_lock(&s->lock);
-    info.retention_ms = s->retention_ms;
+    info.retention_ms = lii_stream_retention_ms(s);
     lii_stream_trim_locked(s);
     info.n_bytes = s->bytes;
     for (i = 0; i < s->n_shards; i++) {

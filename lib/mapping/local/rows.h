@@ -6,12 +6,16 @@
 
 #include "mapping/poller.h"
 
+/* Processes cannot share a stream, because each has its own copy of the records. */
 static inline int lii_streams_are_stored(li_engine *engine)
 {
-    int64_t is_on = 0;
+    int is_shared = lii_engine_is_shared(engine) || li_settings_is_shared(engine);
+    int64_t is_asked_for = 0;
 
-    li_config_get(engine, "local_sources.store", &is_on);
-    return is_on != 0;
+    if (lii_engine_is_durable(engine) && lii_store_is_given(engine) && !is_shared)
+        return 1;
+    li_config_get(engine, "local_sources.store", &is_asked_for);
+    return is_asked_for != 0;
 }
 
 static inline void lii_row_add_number(lii_buf *row, uint64_t number)

@@ -1,6 +1,5 @@
 /* stream.c - creates local streams, appends and trims their records, and splits and merges their shards. Programs and
- * the admin API call the li_local_stream functions. topic.c uses the same code for Kafka topics. */
-#include "base/sends.h"
+ * the admin API call the li_local_stream functions. stream_put.c and topic.c use the rest. */
 #include "mapping/local/stream.h"
 
 #include "base/dates.h"
@@ -8,10 +7,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/crc.h"
 #include "base/options.h"
 
-enum { KEY_MAX = 256, STREAM_NAME_MAX = 128 };
+enum { STREAM_NAME_MAX = 128, DEFAULT_RETENTION_MS = 86400000 };
 
 static const li_local_stream_options defaults = LI_LOCAL_STREAM_OPTIONS_INIT;
 
@@ -55,6 +53,8 @@ void lii_stream_release(li_local_stream *s)
         next = g->next;
         lii_free(s->allocator, g);
     }
+    pthread_cond_destroy(&s->waiting.written);
+    pthread_mutex_destroy(&s->waiting.lock);
     pthread_mutex_destroy(&s->lock);
     lii_free(s->allocator, s->shards);
     lii_free(s->allocator, s);
@@ -97,9 +97,9 @@ static li_status check(const li_local_stream_options *o, li_error *err)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, o->name.ptr, o->name.len,
                         "a stream's name must be 1 to 128 characters of [a-zA-Z0-9_.-], not \"%.*s\"",
                         LII_TEXT(o->name));
-    if (o->n_shards > LII_SHARDS_MAX || o->retention_ms == 0 || o->max_bytes == 0)
+    if (o->n_shards > LII_SHARDS_MAX || o->max_bytes == 0)
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, "n_shards", LI_Z,
-                        "n_shards must be at most 1000, and retention_ms and max_bytes must be at least 1");
+                        "n_shards must be at most 1000, and max_bytes must be at least 1");
     return LI_OK;
 }
 
@@ -118,6 +118,8 @@ static li_local_stream *stream_new(li_engine *engine, const li_local_stream_opti
         return NULL;
     }
     pthread_mutex_init(&s->lock, NULL);
+    pthread_mutex_init(&s->waiting.lock, NULL);
+    pthread_cond_init(&s->waiting.written, NULL);
     atomic_init(&s->refs, 1);
     s->allocator = allocator;
     lii_table_init(&s->groups_by_name, allocator);
@@ -340,7 +342,26 @@ static int is_unread_locked(const li_local_stream *s, const lii_shard *shard, co
     return !has_reader && record->sequence > shard->finished;
 }
 
-/* Deletes the shard's expired records, and returns how many of them were unread. */
+uint64_t lii_stream_retention_ms(const li_local_stream *s)
+{
+    return s->retention_ms ? s->retention_ms : DEFAULT_RETENTION_MS;
+}
+
+/* Whether an expired record stays, because the program has not asked for its deletion. Until the engine runs, the
+ * program may still be adding its mappings and consumers. */
+static int is_spared_locked(li_local_stream *s, const lii_shard *shard, const lii_stream_record *record,
+                            uint64_t now_ms)
+{
+    if (!s->mappings || s->retention_ms != 0)
+        return 0;
+    if (!lii_engine_has_run(s->engine))
+        return 1;
+    if (now_ms >= s->review_ms)
+        lii_stream_review_locked(s);
+    return record->sequence > shard->unneeded;
+}
+
+/* Deletes the shard's expired records that are not spared, and returns how many of them were unread. */
 static uint64_t trim_shard_locked(li_local_stream *s, lii_shard *shard, uint64_t now_ms)
 {
     uint64_t n_unread = 0;
@@ -348,7 +369,9 @@ static uint64_t trim_shard_locked(li_local_stream *s, lii_shard *shard, uint64_t
     while (shard->n > 0) {
         const lii_stream_record *first = shard->records[shard->first];
 
-        if (now_ms <= first->arrival_ms || now_ms - first->arrival_ms <= s->retention_ms)
+        if (now_ms <= first->arrival_ms || now_ms - first->arrival_ms <= lii_stream_retention_ms(s))
+            break;
+        if (is_spared_locked(s, shard, first, now_ms))
             break;
         if (!shard->is_revoked && is_unread_locked(s, shard, first))
             n_unread++;
@@ -389,24 +412,39 @@ size_t lii_stream_unread_locked(const li_local_stream *s, const lii_shard *shard
     return shard->n - lii_shard_find(shard, finished_locked(s, shard));
 }
 
-/* Delete the oldest finished records until a record of this size fits. */
+/* The shard with the oldest record that all mappings have finished, or NULL. */
+static lii_shard *oldest_finished_locked(const li_local_stream *s)
+{
+    lii_shard *oldest = NULL;
+
+    for (lii_shard *shard = s->shards; shard < s->shards + s->n_shards; shard++) {
+        const lii_stream_record *first = shard->n > 0 ? shard->records[shard->first] : NULL;
+
+        if (!first || (s->mappings && first->sequence > shard->unneeded))
+            continue;
+        if (oldest && first->arrival_ms >= oldest->records[oldest->first]->arrival_ms)
+            continue;
+        if (first->sequence <= finished_locked(s, shard))
+            oldest = shard;
+    }
+    return oldest;
+}
+
+/* Deletes the oldest finished records until a record of this size fits. */
 static li_status free_capacity_locked(li_local_stream *s, size_t bytes)
 {
     uint64_t max_bytes = s->max_bytes;
-    lii_shard *shard, *oldest;
 
     if (s->setting)
         max_bytes = (uint64_t)atomic_load_explicit(s->setting, memory_order_relaxed);
     if (bytes > max_bytes)
         return LI_E_TOO_LARGE;
     while (s->bytes > max_bytes - bytes) {
-        oldest = NULL;
-        for (shard = s->shards; shard < s->shards + s->n_shards; shard++) {
-            const lii_stream_record *first = shard->n > 0 ? shard->records[shard->first] : NULL;
+        lii_shard *oldest = oldest_finished_locked(s);
 
-            if (first && (!oldest || first->arrival_ms < oldest->records[oldest->first]->arrival_ms) &&
-                first->sequence <= finished_locked(s, shard))
-                oldest = shard;
+        if (s->mappings && (!oldest || s->review_ms == 0)) {
+            lii_stream_review_locked(s);
+            oldest = oldest_finished_locked(s);
         }
         if (!oldest)
             return LI_E_FULL;
@@ -440,98 +478,41 @@ static lii_shard *shard_of_hash(const li_local_stream *s, uint32_t hash)
     return &s->shards[i];
 }
 
-lii_shard *lii_stream_shard_of(const li_local_stream *s, li_slice key)
+static uint64_t *last_sequence_of(li_local_stream *s, lii_shard *shard)
 {
-    return shard_of_hash(s, lii_crc32(key.ptr, key.len));
+    return s->kind->is_topic ? &shard->sequence : &s->sequence;
 }
 
-li_status lii_stream_put(li_local_stream *s, lii_shard *shard, const lii_stream_content *content,
-                         lii_stream_record **put)
+li_status lii_stream_append_locked(li_local_stream *s, lii_stream_putting *put)
 {
-    uint64_t *last = s->kind->is_topic ? &shard->sequence : &s->sequence;
-    lii_stream_record *r;
-    li_status status = lii_sends_check(lii_engine_serial(s->engine), "a record", NULL);
+    lii_shard *shard = s->kind->is_topic ? &s->shards[put->route] : shard_of_hash(s, put->route);
+    uint64_t *last = last_sequence_of(s, shard);
+    lii_stream_record *r = record_new(s, shard, &put->content, *last + 1, lii_engine_steady_ms(s->engine));
+    li_status status = r ? free_capacity_locked(s, size_of(r)) : LI_E_NOMEM;
 
-    if (status != LI_OK)
-        return status;
-    r = record_new(s, shard, content, *last + 1, lii_engine_steady_ms(s->engine));
-    lii_stream_trim_locked(s);
-    if (r)
-        status = free_capacity_locked(s, size_of(r));
-    else
-        status = LI_E_NOMEM;
     if (status == LI_OK)
         status = reserve(s, shard);
-    if (status == LI_OK)
-        status = lii_stream_store_record(s, r, content);
     if (status != LI_OK) {
         lii_free(s->allocator, r);
         return status;
     }
     append(s, shard, r);
     ++*last;
-    *put = r;
-    lii_stream_notify_locked(s, LI_SOURCE_READY);
+    put->record = r;
+    put->shard = r->shard;
+    put->sequence = r->sequence;
+    memcpy(put->sequence_text, r->sequence_text, sizeof put->sequence_text);
     return LI_OK;
 }
 
-static li_status put(li_local_stream *s, li_local_record *given)
+void lii_stream_unappend_locked(li_local_stream *s, const lii_stream_putting *put)
 {
-    li_slice key = lii_measured(given->key);
-    li_slice data = lii_measured(given->data);
-    lii_stream_content content = { .key = key, .data = data };
-    lii_stream_record *r;
-    li_status status;
+    lii_shard *shard = &s->shards[put->shard];
 
-    if (!s || s->kind != &lii_kind_stream)
-        return LI_E_INVALID;
-    if (key.len == 0 || key.len > KEY_MAX || given->hash_key > UINT32_MAX)
-        return LI_E_VALIDATION;
-    if (data.len > LII_STREAM_DATA_MAX)
-        return LI_E_TOO_LARGE;
-    pthread_mutex_lock(&s->lock);
-    if (given->hash_key < 0)
-        status = lii_stream_put(s, lii_stream_shard_of(s, key), &content, &r);
-    else
-        status = lii_stream_put(s, shard_of_hash(s, (uint32_t)given->hash_key), &content, &r);
-    if (status == LI_OK) {
-        memcpy(given->sequence, r->sequence_text, sizeof r->sequence_text);
-        given->shard = r->shard;
-    }
-    pthread_mutex_unlock(&s->lock);
-    return status;
-}
-
-li_status li_local_stream_put(li_local_stream *s, const char *key, size_t key_len, const char *data, size_t data_len,
-                              char sequence[24])
-{
-    li_local_record record = { .key = { key, key_len }, .data = { data, data_len }, .hash_key = -1 };
-    li_status status = put(s, &record);
-
-    if (status == LI_OK && sequence)
-        memcpy(sequence, record.sequence, sizeof record.sequence);
-    return status;
-}
-
-li_status li_local_record_init(li_local_record *record, size_t size)
-{
-    static const li_local_record none = LI_LOCAL_RECORD_INIT;
-
-    return lii_options_init(record, size, &none, sizeof none);
-}
-
-li_status li_local_stream_put_record(li_local_stream *s, li_local_record *record)
-{
-    li_local_record own = LI_LOCAL_RECORD_INIT;
-    li_status status = LI_E_INVALID;
-
-    if (record)
-        status = lii_options_read(&own, sizeof own, record, "li_local_record", NULL);
-    if (status == LI_OK)
-        status = put(s, &own);
-    if (status != LI_OK)
-        return status;
-    return lii_options_write(record, &own, sizeof own);
+    shard->n--;
+    --*last_sequence_of(s, shard);
+    s->bytes -= size_of(put->record);
+    lii_stream_record_release(s, put->record);
 }
 
 /* ---- shards */

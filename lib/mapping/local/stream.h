@@ -1,6 +1,6 @@
 /* stream.h - local Kinesis streams, DynamoDB streams (table.c) and Kafka topics, which share one structure. A topic is
- * a stream whose shards are its partitions. stream.c holds the records, stream_source.c and topic.c let mappings read
- * them, stream_store.c stores them, and registry.c finds them.
+ * a stream whose shards are its partitions. stream.c holds the records, stream_put.c appends them, stream_source.c and
+ * topic.c let mappings read them, stream_store.c stores them, and registry.c finds them.
  *
  * A record is one block of memory with its key, its data and its JSON for events. It lives until it is trimmed and no
  * fetch holds it. A stream's lock is held during writes to the store. It is taken before the lock of the mappings, to
@@ -44,6 +44,7 @@ typedef struct lii_shard {
     int32_t is_revoked;          /* in a topic: the partition is assigned to another consumer */
     uint64_t sequence;           /* in a topic: the sequence of its last record */
     uint64_t finished;           /* the last record that any mapping has finished or skipped */
+    uint64_t unneeded;           /* no mapping needs this record or earlier ones (needed.c) */
     lii_stream_record **records; /* n records, beginning at index first */
     size_t first, n, cap;
 } lii_shard;
@@ -77,6 +78,19 @@ typedef struct lii_stream_reader {
     char committed[24]; /* for li_source_backlog.position */
 } lii_stream_reader;
 
+/* A put, from its call until its record is stored. */
+typedef struct lii_stream_putting {
+    struct lii_stream_putting *next;
+    lii_stream_content content;
+    uint32_t route;            /* the hash key, or the partition of a topic */
+    lii_stream_record *record; /* valid only under the stream's lock */
+    int is_done;
+    li_status status;
+    uint32_t shard; /* this and the next two are results */
+    uint64_t sequence;
+    char sequence_text[24];
+} lii_stream_putting;
+
 /* What differs between streams and topics. */
 typedef struct lii_stream_kind {
     const char *arn; /* the part of the ARN between the account and the name */
@@ -95,8 +109,15 @@ struct li_local_stream {
     const li_allocator *allocator;
     li_engine *engine;
     atomic_uint refs; /* one for the registry, and one for each reader */
-    uint32_t reserved;
-    uint64_t retention_ms, max_bytes, created_ms;
+    uint64_t retention_ms; /* 0: the default */
+    uint64_t max_bytes, created_ms;
+    lii_mappings *mappings; /* NULL unless the engine keeps work, so that the stream spares what they need */
+    struct {
+        pthread_mutex_t lock; /* never held together with the stream's */
+        pthread_cond_t written;
+        lii_stream_putting *first, *last;
+        int is_writing;
+    } waiting; /* the puts that will share the next commit */
     /* limits.local_stream_bytes, which replaces the default of max_bytes; NULL: it does not */
     const atomic_llong *setting;
     char arn[520];
@@ -105,6 +126,7 @@ struct li_local_stream {
     char end[900];        /* in a stream: the JSON with which each record ends */
     pthread_mutex_t lock; /* guards the members below */
     uint64_t sequence;    /* in a stream: the sequence of its last record */
+    uint64_t review_ms;   /* until then, retention relies on lii_shard.unneeded; 0: those values may be too high */
     size_t bytes;
     lii_buf trimmed;   /* keys of the rows that are still to be removed */
     lii_shard *shards; /* has capacity for LII_SHARDS_MAX, so shards never move */
@@ -132,10 +154,17 @@ li_status lii_stream_create(li_engine *engine, const li_local_stream_options *op
 li_status lii_stream_add(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind,
                          li_local_stream **stream, li_error *err);
 int lii_stream_is_name(li_slice name, size_t max);
-/* lock held */
-li_status lii_stream_put(li_local_stream *stream, lii_shard *shard, const lii_stream_content *content,
-                         lii_stream_record **put);
-lii_shard *lii_stream_shard_of(const li_local_stream *stream, li_slice key);
+uint64_t lii_stream_retention_ms(const li_local_stream *stream);
+/* Appends the record in memory, and sets the results of the put. It notifies nobody. */
+li_status lii_stream_append_locked(li_local_stream *stream, lii_stream_putting *put);
+/* Takes a record back that could not be stored. Call it for all appends since the lock was taken, in any order. */
+void lii_stream_unappend_locked(li_local_stream *stream, const lii_stream_putting *put);
+
+/* ---- stream_put.c: appends a record, and waits until it is stored. The caller sets content and route. */
+li_status lii_stream_put(li_local_stream *stream, lii_stream_putting *put);
+
+/* ---- needed.c: updates lii_shard.unneeded of all shards. It reads the store. */
+void lii_stream_review_locked(li_local_stream *stream);
 
 li_status lii_stream_open_shard(li_local_stream *stream, uint32_t low, uint32_t high, const lii_shard *parent,
                                 const lii_shard *other);
@@ -147,8 +176,12 @@ li_status lii_stream_restore_record(li_local_stream *stream, lii_shard *shard, c
 /* read the shards and records of a new stream */
 li_status lii_stream_store_open(li_local_stream *stream, li_error *err);
 li_status lii_stream_store_shards(const li_local_stream *stream);
-li_status lii_stream_store_record(li_local_stream *stream, const lii_stream_record *record,
-                                  const lii_stream_content *content);
+/* Writes the records of a list of puts in one commit. Those without a record are skipped. */
+li_status lii_stream_store_records(li_local_stream *stream, const lii_stream_putting *puts);
+/* The same for one put, in two steps: lii_stream_store_submit follows without the lock, and calls done exactly once. */
+typedef struct lii_stream_rows lii_stream_rows;
+lii_stream_rows *lii_stream_store_prepare(li_local_stream *stream, const lii_stream_putting *put); /* NULL: out of memory */
+void lii_stream_store_submit(lii_stream_rows *rows, li_store_done done, void *user);
 void lii_stream_store_forget(li_local_stream *stream, const lii_stream_record *record);
 li_status lii_topic_store_commit(const lii_stream_reader *reader, const lii_shard *partition, uint64_t offset);
 /* Read the reader's committed offset. If there is none, store where it starts, so that LATEST does not skip records

@@ -20,6 +20,7 @@ void lii_stream_notify_locked(li_local_stream *s, int32_t event)
         r->host->post_event(r->host->host, event, NULL, 0);
 }
 
+/* The new reader may need records that no other mapping does. */
 li_status lii_reader_open(void *self, const li_source_host *host, li_error *err)
 {
     lii_stream_reader *r = self;
@@ -33,6 +34,7 @@ li_status lii_reader_open(void *self, const li_source_host *host, li_error *err)
         return lii_no_memory(err, "a consumer group");
     }
     r->host = host;
+    r->stream->review_ms = 0;
     r->next = r->stream->readers;
     if (r->next)
         r->next->link = &r->next;

@@ -1,5 +1,5 @@
-/* stream_store.c - local streams and Kafka topics in the engine's store, if the setting local_sources.store is 1.
- * stream.c, topic.c and registry.c call it.
+/* stream_store.c - local streams and Kafka topics in the engine's store, where lii_streams_are_stored says so.
+ * stream.c, stream_put.c, topic.c and registry.c call it.
  *
  * Each has a table of its own. Its first row describes the shards, and the others are records, by shard and sequence
  * number. Rows are written under the stream's lock, before the change becomes visible. The rows of trimmed records are
@@ -12,7 +12,7 @@
 #include "mapping/local/rows.h"
 #include "mapping/local/stream.h"
 
-enum { KEY_SIZE = 24, REMOVED_AT_ONCE = 4096 };
+enum { KEY_SIZE = 24, REMOVED_AT_ONCE = 4096, REMOVED_WITH_SUBMIT = 64 };
 
 static const char shards_key[] = "#shards"; /* sorts before the keys of records */
 
@@ -98,31 +98,135 @@ static void remove_trimmed(li_local_stream *s)
     lii_free(s->allocator, changes);
 }
 
-li_status lii_stream_store_record(li_local_stream *s, const lii_stream_record *r, const lii_stream_content *content)
+/* The changes of one write. */
+struct lii_stream_rows {
+    li_engine *engine;
+    char table[sizeof((li_local_stream *)NULL)->table]; /* a submit may end after its stream has been freed */
+    lii_buf text;    /* for each change, KEY_SIZE bytes with its key, and then its value */
+    lii_buf changes; /* of li_store_change; until rows_finish they have only the length of the value */
+    li_store_done done;
+    void *user;
+};
+
+static void rows_init(lii_stream_rows *rows, li_local_stream *s)
 {
-    li_store_change change;
-    char row_key[KEY_SIZE];
+    rows->engine = s->engine;
+    memcpy(rows->table, s->table, sizeof rows->table);
+    lii_buf_init(&rows->text, s->allocator);
+    lii_buf_init(&rows->changes, s->allocator);
+}
+
+static void rows_fini(lii_stream_rows *rows)
+{
+    lii_buf_fini(&rows->text);
+    lii_buf_fini(&rows->changes);
+}
+
+static void rows_add_record(lii_stream_rows *rows, const lii_stream_putting *put)
+{
+    li_store_change change = { .is_removal = 0 };
+    char key[KEY_SIZE] = "";
+    size_t at;
+
+    key_of(put->record, key);
+    lii_buf_add(&rows->text, key, sizeof key);
+    at = rows->text.len;
+    lii_row_add_number(&rows->text, put->record->shard);
+    lii_row_add_number(&rows->text, put->record->sequence);
+    lii_row_add_number(&rows->text, put->record->arrival_ms);
+    lii_row_add_text(&rows->text, put->content.key);
+    lii_row_add_text(&rows->text, put->content.data);
+    if (put->content.headers.len > 0)
+        lii_row_add_text(&rows->text, put->content.headers);
+    change.value.len = rows->text.len - at;
+    lii_buf_add(&rows->changes, &change, sizeof change);
+}
+
+static li_store_change *changes_of(const lii_stream_rows *rows)
+{
+    return (li_store_change *)(void *)rows->changes.data;
+}
+
+static size_t count_of(const lii_stream_rows *rows)
+{
+    return rows->changes.len / sizeof(li_store_change);
+}
+
+/* Points the changes into the text, which no longer moves. */
+static li_status rows_finish(lii_stream_rows *rows)
+{
+    li_store_change *changes = changes_of(rows);
+    const char *at = rows->text.data;
+
+    if (rows->text.status != LI_OK || rows->changes.status != LI_OK)
+        return LI_E_NOMEM;
+    for (size_t i = 0; i < count_of(rows); i++) {
+        changes[i].table = lii_slice(rows->table, LI_Z);
+        changes[i].key = lii_slice(at, LI_Z);
+        changes[i].value.ptr = at + KEY_SIZE;
+        at += KEY_SIZE + changes[i].value.len;
+    }
+    return LI_OK;
+}
+
+li_status lii_stream_store_records(li_local_stream *s, const lii_stream_putting *puts)
+{
+    lii_stream_rows rows;
     li_status status;
-    lii_buf row;
 
     if (!s->table[0])
         return LI_OK;
-    remove_trimmed(s);
-    key_of(r, row_key);
-    lii_buf_init(&row, s->allocator);
-    lii_row_add_number(&row, r->shard);
-    lii_row_add_number(&row, r->sequence);
-    lii_row_add_number(&row, r->arrival_ms);
-    lii_row_add_text(&row, content->key);
-    lii_row_add_text(&row, content->data);
-    if (content->headers.len > 0)
-        lii_row_add_text(&row, content->headers);
-    change = lii_row_change(s->table, row_key, &row);
-    status = row.status;
-    if (status == LI_OK)
-        status = lii_store_write(s->engine, &change, 1, NULL);
-    lii_buf_fini(&row);
+    rows_init(&rows, s);
+    for (; puts; puts = puts->next)
+        if (puts->record)
+            rows_add_record(&rows, puts);
+    status = rows_finish(&rows);
+    if (status == LI_OK && count_of(&rows) > 0) {
+        remove_trimmed(s);
+        status = lii_store_write(s->engine, changes_of(&rows), count_of(&rows), NULL);
+    }
+    rows_fini(&rows);
     return status;
+}
+
+/* remove_trimmed would wait, so some removals go with the record. If they fail, a restart trims those rows again. */
+lii_stream_rows *lii_stream_store_prepare(li_local_stream *s, const lii_stream_putting *put)
+{
+    const li_store_change removal = { .is_removal = 1 };
+    lii_stream_rows *rows = lii_alloc(s->allocator, sizeof *rows);
+
+    if (!rows)
+        return NULL;
+    rows_init(rows, s);
+    rows_add_record(rows, put);
+    for (size_t i = 0; i < REMOVED_WITH_SUBMIT && s->trimmed.len > 0; i++) {
+        s->trimmed.len -= KEY_SIZE;
+        lii_buf_add(&rows->text, s->trimmed.data + s->trimmed.len, KEY_SIZE);
+        lii_buf_add(&rows->changes, &removal, sizeof removal);
+    }
+    if (rows_finish(rows) == LI_OK)
+        return rows;
+    rows_fini(rows);
+    lii_free(s->allocator, rows);
+    return NULL;
+}
+
+/* done comes last, because the engine may be freed then. */
+static void rows_stored(void *self, li_status status)
+{
+    lii_stream_rows rows = *(lii_stream_rows *)self;
+
+    lii_store_end_submit(rows.engine, status);
+    lii_free(lii_engine_allocator(rows.engine), self);
+    rows_fini(&rows);
+    rows.done(rows.user, status);
+}
+
+void lii_stream_store_submit(lii_stream_rows *rows, li_store_done done, void *user)
+{
+    rows->done = done;
+    rows->user = user;
+    lii_store_submit(rows->engine, changes_of(rows), count_of(rows), rows_stored, rows);
 }
 
 /* ---- reading */

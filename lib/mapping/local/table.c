@@ -6,6 +6,7 @@
  * members of "dynamodb" that come after Keys, so that a stored record keeps the view type that it was written with. */
 #include <stdio.h>
 
+#include "base/crc.h"
 #include "base/md5.h"
 #include "base/options.h"
 #include "base/random.h"
@@ -365,7 +366,6 @@ static char kind_of_change(const li_local_change *c, const item *new, const item
 static li_status put(li_local_stream *s, li_local_change *c, const item *keys, const item *new, const item *old,
                      li_error *err)
 {
-    lii_stream_record *r;
     lii_buf key, data;
     li_status status;
     lii_json_value image = new->json.ptr ? new->json : old->json;
@@ -381,19 +381,20 @@ static li_status put(li_local_stream *s, li_local_change *c, const item *keys, c
     write_image("OldImage", old, s->view_type == LI_VIEW_OLD_IMAGE || s->view_type == LI_VIEW_NEW_AND_OLD_IMAGES, &data,
                 &size);
     lii_buf_addf(&data, ",\"SizeBytes\":%zu,\"StreamViewType\":\"%s\"", size, view_types[s->view_type]);
+    pthread_mutex_unlock(&s->lock);
     if (status == LI_OK) {
-        lii_stream_content content = { .key = { key.data, key.len }, .data = { data.data, data.len } };
+        lii_stream_putting putting = { .content = { .key = { key.data, key.len }, .data = { data.data, data.len } },
+                                       .route = lii_crc32(key.data, key.len) };
 
         if (key.status != LI_OK || data.status != LI_OK)
             status = LI_E_NOMEM;
         else
-            status = lii_stream_put(s, lii_stream_shard_of(s, content.key), &content, &r);
+            status = lii_stream_put(s, &putting);
         if (status == LI_OK)
-            memcpy(c->sequence, r->sequence_text, sizeof c->sequence);
+            memcpy(c->sequence, putting.sequence_text, sizeof c->sequence);
         else
             lii_failed(err, status);
     }
-    pthread_mutex_unlock(&s->lock);
     lii_buf_fini(&key);
     lii_buf_fini(&data);
     return status;

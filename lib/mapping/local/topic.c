@@ -316,20 +316,17 @@ static lii_shard *partition_of(const li_local_stream *s, uint32_t partition)
 
 static li_status topic_put(li_local_stream *s, uint32_t partition, const lii_stream_content *content, uint64_t *offset)
 {
-    lii_shard *p = partition_of(s, partition);
+    lii_stream_putting put = { .content = *content, .route = partition };
     size_t capacity = LII_STREAM_DATA_MAX - content->headers.len;
-    lii_stream_record *r;
     li_status status;
 
-    if (!p)
+    if (!partition_of(s, partition))
         return LI_E_NOT_FOUND;
     if (content->key.len > capacity || content->data.len > capacity - content->key.len)
         return LI_E_TOO_LARGE;
-    pthread_mutex_lock(&s->lock);
-    status = lii_stream_put(s, p, content, &r);
+    status = lii_stream_put(s, &put);
     if (status == LI_OK && offset)
-        *offset = r->sequence - 1;
-    pthread_mutex_unlock(&s->lock);
+        *offset = put.sequence - 1;
     return status;
 }
 
