@@ -40,10 +40,10 @@ class mapping_options
         return *this;
     }
     /* Turns ReportBatchItemFailures on or off, as on AWS. By default, a partial batch response counts, and any
-     * response that is not an object is a success. */
+     * response that is not an object is a success. A stored engine or a job queue heeds one even if this is off. */
     mapping_options &partial(bool is_on) noexcept
     {
-        spec_.response_types = is_on ? uint32_t{ LI_MAPPING_REPORT_BATCH_ITEM_FAILURES } : 0;
+        spec_.response_types = is_on ? LI_MAPPING_REPORT_BATCH_ITEM_FAILURES : LI_MAPPING_REPORT_NOTHING;
         return *this;
     }
     /* For a queue: the most batches that run at once. */

@@ -13,7 +13,8 @@ extern "C" {
 #endif
 
 enum { LI_MAPPING_REPORT_BATCH_ITEM_FAILURES = 1,   /* response_types: partial batch responses, as on AWS */
-       LI_MAPPING_REPORT_IF_PRESENT = 3 };          /* the same, but a response that is not a JSON object is a success */
+       LI_MAPPING_REPORT_IF_PRESENT = 3,            /* the same, but a response that is not a JSON object is a success */
+       LI_MAPPING_REPORT_NOTHING = 4 };             /* like 0, which the calls of wiring.h take for LI_MAPPING_REPORT_IF_PRESENT */
 
 typedef struct li_mapping_spec {
     size_t size;
@@ -25,7 +26,7 @@ typedef struct li_mapping_spec {
     uint64_t window_ms;           /* MaximumBatchingWindowInSeconds; 0..300000 */
     uint32_t batch_size;          /* 1..10000; default 10; more than 10 of an SQS queue needs a window of 1 s or more */
     uint32_t max_concurrency;     /* ScalingConfig.MaximumConcurrency 2..1000; 0: none */
-    uint32_t response_types;      /* LI_MAPPING_* */
+    uint32_t response_types;      /* LI_MAPPING_*; 0: no partial batch responses. A stored engine or a job queue heeds them anyway */
     int32_t is_disabled;          /* 1: made disabled */
     const li_filter_ops *filtering; /* the implementation of filters, static; NULL: the built-in one, li_pattern_filter_ops() */
     /* The following members apply only to streams and Kafka topics. */

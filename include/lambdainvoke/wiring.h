@@ -80,8 +80,8 @@ LI_API li_status li_local_queue_add_with(li_engine *engine, const li_local_queue
 /* Create an event source mapping. A stream may also be a Kafka topic or a table, and is read from its oldest record
  * unless the spec has a position.
  *   source  the name of a local queue or stream, or any ARN
- *   spec    the other settings; a batch_size of 0 is 10 for a queue and 100 for a stream. NULL: those sizes, and
- *           LI_MAPPING_REPORT_IF_PRESENT */
+ *   spec    the other settings; a batch_size of 0 is 10 for a queue and 100 for a stream, and response_types of 0
+ *           is LI_MAPPING_REPORT_IF_PRESENT. NULL: those values */
 LI_API li_status li_function_on_queue(li_engine *engine, const char *function, const char *source,
                                       const li_mapping_spec *spec, li_error *err);
 LI_API li_status li_function_on_stream(li_engine *engine, const char *function, const char *source,

@@ -42,7 +42,7 @@ static li_status fill(li_mapping *m, const li_mapping_spec *s, li_error *err)
     m->info.window_ms = s->window_ms;
     m->info.batch_size = s->batch_size;
     m->info.max_concurrency = s->max_concurrency;
-    m->info.response_types = s->response_types;
+    m->info.response_types = s->response_types == LI_MAPPING_REPORT_NOTHING ? 0 : s->response_types;
     m->info.created_ms = m->info.changed_ms = li_engine_now_ms(m->engine);
     m->locked.is_enabled = !s->is_disabled;
     *o = (lii_mapping_options){ .position_ms = s->position_ms, .max_age_ms = s->max_age_ms, .tumbling_ms = s->tumbling_ms, .position = s->position,

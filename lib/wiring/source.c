@@ -4,11 +4,12 @@
 
 enum { QUEUE_BATCH = 10, STREAM_BATCH = 100 }; /* as on AWS */
 
+/* A member that the spec leaves at 0 gets the same value as without a spec. */
 static li_status read_mapping_spec(int32_t type, const li_mapping_spec *given, li_mapping_spec *spec, li_error *err)
 {
     li_status status = lii_options_read(spec, sizeof *spec, given, "li_mapping_spec", err);
 
-    if (!given)
+    if (spec->response_types == 0)
         spec->response_types = LI_MAPPING_REPORT_IF_PRESENT;
     if (!given || spec->batch_size == 0)
         spec->batch_size = type == LI_RESOURCE_QUEUE ? QUEUE_BATCH : STREAM_BATCH;

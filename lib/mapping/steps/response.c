@@ -194,12 +194,21 @@ static void warn_of_ignored_report(li_mapping *m, li_slice response)
         lii_incident_ignored_failures(m, n);
 }
 
+/* An engine that keeps work must not delete a record that the handler has reported as failed. */
+static uint32_t heeded_response_types(const li_mapping *m)
+{
+    if (m->info.response_types == 0 && lii_engine_keeps_work(m->engine))
+        return LI_MAPPING_REPORT_IF_PRESENT;
+    return m->info.response_types;
+}
+
+/* Sets how many records of each slot have succeeded. */
 static void read_result(lii_polled_batch *b, const li_invoke_result *result)
 {
     const lii_poller *p = b->poller;
     int is_failed = result->function_error != LI_FUNCTION_ERROR_NONE || b->loan.records.has_unreported ||
                     (p->options.tumbling_ms && !lii_window_take(b, result));
-    int is_reporting = lii_report_counts(p->mapping->info.response_types, result->payload, result->payload_len);
+    int is_reporting = lii_report_counts(heeded_response_types(p->mapping), result->payload, result->payload_len);
     lii_plan_slot *slot;
     size_t at = 0;
 
