@@ -107,6 +107,7 @@ LI_API li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new
 /* Pause: events are accepted and wait, none is started; those that run go on, and synchronous calls are served as before
  * (reserved concurrency 0 stops those, and discards events). Time goes on for waiting events: on resume those over their age
  * limit end, and the others start in order. Pausing twice is pausing once. A removed function is not paused any more.
+ * The function's event source mappings start no batch either, so their messages and records wait in their sources.
  * A function of li_consume starts no records while it is paused. Its pause is for this process, and is not stored.
  *   name  name or unqualified ARN
  * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION qualified name. Threads: any, also inside a handler. */

@@ -54,6 +54,9 @@ li_zones *lii_engine_zones(const li_engine *engine);                     /* may 
 li_status lii_function_timeout(li_engine *engine, const char *name, uint64_t *timeout_ms, int *is_poll);
 /* Whether the engine shares its queue, and cannot run the function itself. May block. */
 int lii_function_is_for_others(li_engine *engine, const char *name);
+/* Whether the function's mappings must wait: it is paused, or its concurrency is 0 in an engine that keeps work (settings/hold.c). */
+int lii_function_holds_mappings(li_engine *engine, const char *name);
+void lii_function_wake_mappings(li_function *function); /* that may have changed; no lock is held */
 /* Say for how long the queues that a function reads hide messages; UINT64_MAX: it reads none. From then on it is refused a longer
  * time-out. LI_E_INVALID: it has one already, and nothing has changed. */
 li_status lii_function_set_hidden(li_engine *engine, const char *name, uint64_t hidden_ms, li_error *err);

@@ -57,9 +57,26 @@ static void hurry_consumers(void *registry)
     pthread_mutex_unlock(&r->lock);
 }
 
+/* Also those of its versions and aliases. Out of memory, a mapping notices the change in its next turn. */
+static void wake_mappings_of(void *registry, const char *function)
+{
+    lii_mappings *r = registry;
+    const lii_table_slot *slot;
+    size_t len = strlen(function);
+
+    pthread_mutex_lock(&r->lock);
+    for (size_t i = 0; (slot = lii_table_next(&r->by_uuid, &i)) != NULL; i++) {
+        li_mapping *m = slot->value;
+
+        if (m->locked.is_open && strcspn(m->name, ":") == len && memcmp(m->name, function, len) == 0)
+            lii_mapping_wake_locked(m);
+    }
+    pthread_mutex_unlock(&r->lock);
+}
+
 static void *registry_make(li_engine *engine)
 {
-    static const lii_mapping_reports reports = { lii_mappings_write_metrics, lii_mappings_check, hurry_consumers };
+    static const lii_mapping_reports reports = { lii_mappings_write_metrics, lii_mappings_check, hurry_consumers, wake_mappings_of };
     const li_allocator *allocator = lii_engine_allocator(engine);
     lii_mappings *r = lii_zalloc(allocator, sizeof *r);
 

@@ -273,12 +273,27 @@ static uint64_t list_wait_ms(li_mapping *m)
     return lii_outage_wait_ms(lii_store_outage(m->engine), wait_ms);
 }
 
+/* A consumer has a pause of its own. The time of a pause does not count as a stall, also after it has ended. */
+static void update_pause(lii_poller *p, uint64_t now_ms)
+{
+    const li_mapping *m = p->mapping;
+
+    if (m->consumer) {
+        p->plan.is_paused = atomic_load(&m->pacer.is_paused);
+        return;
+    }
+    if (p->plan.is_paused)
+        p->paused_ms = now_ms;
+    p->plan.is_paused = lii_function_holds_mappings(m->engine, m->name);
+}
+
 /* Returns when the next turn is due, or UINT64_MAX if it is not due before something happens.
  *
  * A stream or an ordered queue waits for the mapping that it replaced, and goes on where that one stops (ESM-26). A
  * scaled queue blocks busy message groups by itself, so the older batches only count towards its limit (ESM-76, 91).
- * Nothing is fetched while the function does not exist, because each receive brings a message closer to the dead-letter
- * queue (ESM-211). A source without traits is started only once, so disabling its mapping only holds it. */
+ * Nothing is fetched while the function is paused or does not exist, because each receive brings a message closer to
+ * the dead-letter queue (ESM-211). A source without traits is started only once, so disabling its mapping only holds
+ * it. */
 static uint64_t take_turn(lii_poller *p, const turn *t)
 {
     li_mapping *m = p->mapping;
@@ -301,7 +316,7 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
         lii_outage_note(&m->outage, LII_METHOD_STATE, LI_OK);
     lii_settle_again(p, now_ms);
     lii_poller_take_posted(p, now_ms);
-    p->plan.is_paused = atomic_load(&m->pacer.is_paused);
+    update_pause(p, now_ms);
     can_run = t->is_wanted && !p->is_stopping && !p->plan.is_paused && lii_poller_can_invoke(p);
     lease = lii_lease_update(p, can_run);
     is_wanted = t->is_wanted && lease != LII_LEASE_ELSEWHERE && (can_run || p->lease == 0);

@@ -201,7 +201,7 @@ struct lii_poller {
     li_function *pulled;                        /* in poll mode, the function whose batches need a caller; or NULL */
     uint64_t progress_ms;                       /* when any partition last finished a record */
     lii_failures failures;
-    uint64_t paused_ms;                      /* when a consumer was last paused */
+    uint64_t paused_ms;                      /* when it was last paused */
     uint64_t limited_ms;                     /* until when its rate limit has made it wait */
     uint64_t figures_ms;                     /* when a turn next updates the figures; 0: none has yet */
     int32_t has_revoked;                     /* the plan has heard of a revocation in this turn */

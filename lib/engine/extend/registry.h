@@ -35,6 +35,7 @@ typedef struct lii_mapping_reports {
     li_status (*write_metrics)(void *mappings, int with_idle, lii_buf *text);
     li_status (*check)(void *mappings, li_error *err);
     void (*drain)(void *mappings);
+    void (*wake)(void *mappings, const char *function); /* for lii_function_wake_mappings */
 } lii_mapping_reports;
 void lii_registry_reports(li_engine *engine, const lii_mapping_reports *reports);
 /* What a registry does at the end of li_engine_stop, after which the process may exit without freeing the engine. It is called without

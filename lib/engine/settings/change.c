@@ -280,6 +280,8 @@ li_status li_function_set_concurrency(li_engine *engine, const char *name, size_
     }
     lii_settings_unlock(engine);
     lii_envs_retire_list(retired, LI_RETIRE_SPINDOWN);
+    if (status == LI_OK && engine->keeps_work)
+        lii_function_wake_mappings(function);
     return status;
 }
 
@@ -344,8 +346,10 @@ static li_status set_paused(li_engine *engine, const char *name, size_t name_len
     else if (status == LI_OK)
         lii_function_resume_locked(function);
     lii_settings_unlock(engine);
-    if (status == LI_OK && before != is_paused)
+    if (status == LI_OK && before != is_paused) {
         lii_journal(engine, LI_STEP_FUNCTION, NULL, function->name, 0, is_paused ? "paused" : "resumed");
+        lii_function_wake_mappings(function);
+    }
     return status;
 }
 

@@ -257,14 +257,16 @@ static void measure_lag(const lii_poller *p)
     lii_mapping_measure(p->mapping, "SumOffsetLag", sum);
 }
 
+/* A mapping that is disabled or paused owes no progress. A paused consumer still owes its dead letters. */
 void lii_figures_update(lii_poller *p)
 {
     li_mapping *m = p->mapping;
+    int is_paused = p->plan.is_paused && !m->consumer;
     uint64_t now_ms = lii_engine_steady_ms(p->engine);
     uint64_t stall_ms = 0;
 
     pthread_mutex_lock(&m->registry->lock);
-    if (m->locked.is_enabled && lii_engine_starts_work(p->engine, 0))
+    if (m->locked.is_enabled && !is_paused && lii_engine_starts_work(p->engine, 0))
         stall_ms = (uint64_t)atomic_load(m->registry->stall_ms);
     pthread_mutex_unlock(&m->registry->lock);
     if (m->options.on_failure && stall_ms > 0)
