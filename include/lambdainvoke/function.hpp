@@ -58,13 +58,14 @@ class mapping_options
         spec_.is_halving = 1;
         return *this;
     }
-    /* For a stream. Without this or max_age, a failed batch is retried until its records expire. */
+    /* For a stream. Without this or max_age, a failed batch is retried until it succeeds. In a stored engine or a job
+     * queue, a batch that runs out of retries becomes a failed job. */
     mapping_options &retries(uint32_t most) noexcept
     {
         spec_.max_attempts = most + 1;
         return *this;
     }
-    /* For a stream: older records are discarded. */
+    /* For a stream: older records are discarded, or become a failed job as with retries. */
     mapping_options &max_age(std::chrono::seconds age) noexcept
     {
         spec_.max_age_ms = internal::milliseconds(age);

@@ -2,6 +2,8 @@
  *
  * Mappings and their checkpoints are saved in the engine's store. With a persistent store, they resume polling at the engine's first step after
  * a restart. If a mapping reads a source of your own, create it again at each start; until then it is listed but fetches nothing.
+ * In a stored engine or a job queue, records that reach max_attempts or max_age_ms, or are too large for an event, become failed jobs of the
+ * function, with or without on_failure. Such a job's payload is the event of the batch, and a retry runs it outside the order of its stream.
  * The guide triggers-and-mappings-c.md shows a mapping for a queue, and one for a source of your own. */
 #ifndef LAMBDAINVOKE_MAPPING_H
 #define LAMBDAINVOKE_MAPPING_H

@@ -114,6 +114,18 @@ void lii_incident_skipped(li_mapping *m, uint64_t n, li_slice where, const char 
     report_lost_records(m, (lii_loss){ .kind = LII_LOSS_MAPPING_RECORDS, .count = n, .is_echo = 1 }, text);
 }
 
+/* They count as dead letters, because they are not lost. */
+void lii_incident_failed_job(li_mapping *m, uint64_t n, const char *id, const char *why, const char *place)
+{
+    char text[TEXT_SIZE];
+
+    snprintf(text, sizeof text, " keeps %llu %s as the failed job %s, because %s (%s)", (unsigned long long)n,
+             n == 1 ? "record" : "records", id, why, place);
+    lii_incident_count(m, LII_INCIDENT_DEAD_LETTER, n);
+    log_within_budget(m, LII_INCIDENT_DEAD_LETTER, text);
+    report_lost_records(m, (lii_loss){ .kind = LII_LOSS_FAILED_JOB, .count = 1 }, text);
+}
+
 void lii_incident_ignored_failures(li_mapping *m, uint64_t n_records)
 {
     static const char text[] = " ignores the handler's batchItemFailures, so those records are not retried; "

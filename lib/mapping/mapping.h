@@ -208,6 +208,8 @@ void lii_incident_count(li_mapping *mapping, lii_incident incident, uint64_t n);
 /* Also logs it. The text follows "FUNCTION: mapping UUID", so it begins with a space or a colon. */
 void lii_incident_report(li_mapping *mapping, lii_incident incident, uint64_t n, const char *format, ...) __attribute__((format(printf, 4, 5)));
 void lii_incident_skipped(li_mapping *mapping, uint64_t n, li_slice where, const char *why); /* its source has skipped n records */
+/* n records have become the failed job with this ID. */
+void lii_incident_failed_job(li_mapping *mapping, uint64_t n, const char *id, const char *why, const char *place);
 /* The handler has reported failed records, which count as done because the mapping lacks ReportBatchItemFailures. */
 void lii_incident_ignored_failures(li_mapping *mapping, uint64_t n_records);
 

@@ -127,6 +127,7 @@ typedef struct lii_polled_batch {
     uint32_t attempts;
     uint64_t resend_ms;     /* the wait before some failure records are sent again; UINT64_MAX: none is */
     int32_t reason;         /* LII_DISCARD_*; 0: it is an invocation */
+    int32_t is_kept;        /* the discarded records have become failed jobs */
     int32_t last_call;      /* LII_LAST_* */
     li_status status;       /* of the invocation or the delivery */
     int16_t is_too_large;   /* the event was refused for its size */
@@ -281,6 +282,10 @@ li_status lii_batch_encode(const lii_polled_batch *batch, size_t at, size_t n, l
 void lii_batch_begin(const lii_action *action, uint64_t now_ms); /* INVOKE or DISCARD */
 void lii_batch_post(lii_polled_batch *batch);                    /* hands its result to the next turn; any thread */
 void lii_batch_end(lii_polled_batch *batch, uint64_t now_ms);    /* takes that result */
+const char *lii_batch_discard_reason(const lii_polled_batch *batch);
+
+/* ---- keep.c: stores the batch's items as failed jobs. After an error, some of them may have been stored */
+li_status lii_batch_keep(const lii_polled_batch *batch);
 
 /* ---- lend.c; any thread */
 /* Prepares a loan, except for its slots, items and n. */

@@ -17,6 +17,19 @@ li_status lii_failed_redrive_batch(li_engine *engine, lii_redrive *events, size_
 li_status lii_failed_remove(li_engine *engine, const li_id *ids, size_t n, li_error *err); /* in one write; an unknown ID is no error */
 /* A call that waits for the storage does this before it sends, so that the limits include all failed events. */
 void lii_kept_refresh(li_engine *engine);
+/* The records that a mapping has given up, as the event that their function would get (event/failed_batch.c). */
+typedef struct lii_failed_batch {
+    const char *function; /* NAME or NAME:QUALIFIER */
+    li_slice event;
+    const char *error;    /* the handler's last error document, for its errorType; may be empty */
+    const char *message;
+    uint64_t accepted_ms; /* a date */
+    uint32_t attempts;
+    int32_t condition; /* LI_CONDITION_* */
+} lii_failed_batch;
+int lii_failed_keeps_batches(const li_engine *engine);
+/* Stores it as a failed job, and waits for the store. id gets the job's ID. LI_E_FULL: failed jobs fill the queue's limits. */
+li_status lii_failed_add_batch(li_engine *engine, const lii_failed_batch *batch, li_id *id);
 struct lii_outbox_query;
 li_status lii_engine_read_outbox(li_engine *engine, const struct lii_outbox_query *query, li_error *err);
 /* The records that wait in the queue for one destination (event/undelivered.c). */

@@ -353,7 +353,7 @@ static void conclude(lii_polled_batch *b, int is_refused, uint64_t now_ms)
     }
 }
 
-static const char *discard_reason(const lii_polled_batch *b)
+const char *lii_batch_discard_reason(const lii_polled_batch *b)
 {
     if (b->reason == LII_DISCARD_RETRIES)
         return "their attempts are used up";
@@ -361,6 +361,7 @@ static const char *discard_reason(const lii_polled_batch *b)
                                         : "they do not fit into an event or cannot be decoded";
 }
 
+/* Records that are failed jobs have been counted and logged, so only a refused failure record is news. */
 static void report_discard(const lii_polled_batch *b, size_t n_taken, int is_delivered)
 {
     li_mapping *m = b->poller->mapping;
@@ -368,13 +369,18 @@ static void report_discard(const lii_polled_batch *b, size_t n_taken, int is_del
     char place[LII_PLACE_SIZE];
 
     lii_batch_place(b, place);
+    if (b->is_kept && m->options.on_failure && !is_delivered)
+        lii_incident_report(m, LII_INCIDENT_WARNING, 1, " could not send a failure record to %s: %s (%s)",
+                            m->options.on_failure, li_strerror(b->status), place);
+    if (b->is_kept)
+        return;
     if (n_taken > 0)
         lii_incident_report(m, LII_INCIDENT_DEAD_LETTER, n_taken, " reported %zu records to %s, because %s (%s)",
-                            n_taken, m->options.on_failure, discard_reason(b), place);
+                            n_taken, m->options.on_failure, lii_batch_discard_reason(b), place);
     if (!m->options.on_failure)
         lii_incident_report(m, LII_INCIDENT_DROPPED, n_dropped,
                             " discarded %zu records without an on-failure destination, because %s (%s)", n_dropped,
-                            discard_reason(b), place);
+                            lii_batch_discard_reason(b), place);
     else if (!is_delivered)
         lii_incident_report(m, LII_INCIDENT_DROPPED, n_dropped,
                             " discarded %zu records, and could not send their failure record to %s: %s (%s)", n_dropped,
@@ -382,7 +388,7 @@ static void report_discard(const lii_polled_batch *b, size_t n_taken, int is_del
 }
 
 /* Discarded records leave their partition only when the destination has taken their failure record, or has refused it
- * for good (ESM-205). Without a destination they leave at once (ESM-206). */
+ * for good (ESM-205). Without a destination they leave at once (ESM-206). Failed jobs do not count as dropped. */
 static void end_discarded(lii_polled_batch *b, int is_delivered, uint64_t now_ms)
 {
     const lii_poller *p = b->poller;
@@ -395,7 +401,7 @@ static void end_discarded(lii_polled_batch *b, int is_delivered, uint64_t now_ms
             n++;
     lii_poller_count(p, "OnFailureDestinationDeliveredEventCount", n);
     lii_explore_note_dead_letters(p->engine, n);
-    lii_poller_count(p, "DroppedEventCount", b->n - n);
+    lii_poller_count(p, "DroppedEventCount", b->is_kept ? 0 : b->n - n);
     if (!is_delivered && m->options.on_failure) {
         lii_mapping_measure(m, "DestinationDeliveryFailures", 1);
         lii_mapping_count_error(m, "OnFailureDestinationDeliveryErrorCount");
@@ -426,6 +432,19 @@ static uint32_t explore_start(const lii_polled_batch *b)
     return lii_explore_delivery(p->engine, p->mapping->name, "a batch", possible);
 }
 
+/* The failed jobs come last, so that a discard that must be repeated seldom stores them twice. */
+static li_status prepare_discard(lii_polled_batch *b)
+{
+    li_status status = LI_OK;
+
+    if (b->poller->mapping->options.on_failure)
+        status = lii_failure_records_write(b);
+    if (status == LI_OK && b->is_kept)
+        status = lii_batch_keep(b);
+    return status;
+}
+
+/* If the event, the failure records or the failed jobs cannot be written, the plan repeats the action later. */
 void lii_batch_begin(const lii_action *a, uint64_t now_ms)
 {
     lii_polled_batch *b = lii_batch_of(a->slot);
@@ -442,6 +461,7 @@ void lii_batch_begin(const lii_action *a, uint64_t now_ms)
     if (p->options.is_queue && !p->options.is_scaled)
         b->handler_attempt += lii_partition_of(a->partition)->failures;
     b->reason = a->reason;
+    b->is_kept = a->reason && lii_failed_keeps_batches(p->engine);
     b->last_call = a->n == 0 ? b->slot.last_call : LII_LAST_NONE;
     b->lacks_process = 0;
     b->is_repeated = 0;
@@ -462,17 +482,17 @@ void lii_batch_begin(const lii_action *a, uint64_t now_ms)
     }
     if (a->attempts == 0 || (a->attempts == 1 && !b->reason))
         lii_engine_new_id(p->engine, &b->id);
-    if (b->reason && !p->mapping->options.on_failure) {
-        end_discarded(b, 0, now_ms);
-        return;
-    }
     status = take_items(b, &bytes);
     if (status == LI_OK && b->reason)
-        status = lii_failure_records_write(b);
+        status = prepare_discard(b);
     else if (status == LI_OK)
         status = prepare_event(b, bytes);
     if (status != LI_OK) {
         conclude(b, 1, now_ms);
+        return;
+    }
+    if (b->reason && !p->mapping->options.on_failure) {
+        end_discarded(b, 0, now_ms);
         return;
     }
     delay_ms = fault == LI_EXPLORE_DELAY ? LI_EXPLORE_DELAY_MS : 0;

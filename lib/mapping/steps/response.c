@@ -246,6 +246,7 @@ static const char *journal_text_of(const lii_polled_batch *b, li_status status)
     return "failed";
 }
 
+/* A record that is too large is dropped here, unless a destination or a failed job can take it. */
 void lii_response_read(lii_polled_batch *b, li_status status, const li_invoke_result *result)
 {
     const li_mapping *m = b->poller->mapping;
@@ -262,7 +263,7 @@ void lii_response_read(lii_polled_batch *b, li_status status, const li_invoke_re
         read_result(b, result);
     else
         snprintf(b->error, sizeof b->error, "the function was not invoked: %s", li_strerror(status));
-    if (lii_batch_is_undeliverable(b) && !m->options.on_failure) {
+    if (lii_batch_is_undeliverable(b) && !m->options.on_failure && !lii_failed_keeps_batches(m->engine)) {
         li_slice id = b->items[0]->sequence.len > 0 ? b->items[0]->sequence : b->items[0]->identifier;
 
         b->n_done = b->n_all_done = 1;

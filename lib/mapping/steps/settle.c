@@ -339,6 +339,18 @@ static void restore_visibility(const lii_partition *queue, const li_item *const 
         lii_settle(queue, items, n, LI_SETTLE_RETRY, hidden_ms);
 }
 
+/* The only message of the batch is too large for an event. Returns how to settle it. */
+static int32_t give_up_message(const lii_polled_batch *b)
+{
+    if (lii_failed_keeps_batches(b->poller->engine))
+        return lii_batch_keep(b) == LI_OK ? LI_SETTLE_DROP : LI_SETTLE_RETRY;
+    if (!lii_batch_is_undeliverable(b)) /* response.c reports the others */
+        lii_incident_report(b->poller->mapping, LII_INCIDENT_DROPPED, 1,
+                            " drops a message of %s, which is too large for an event",
+                            lii_partition_of(b->slot.partition)->id);
+    return LI_SETTLE_DROP;
+}
+
 /* After a failure, the messages that wait behind the batch are given back at once, so that they do not overtake it
  * (ESM-92, 93). */
 void lii_settle_batch(const lii_polled_batch *b)
@@ -358,9 +370,8 @@ void lii_settle_batch(const lii_polled_batch *b)
 
         for (to = b->n_done == b->n ? b->n : i + 1; to < b->n && fate(b, to) == kind;)
             to++;
-        if (kind == LI_SETTLE_DROP && !lii_batch_is_undeliverable(b)) /* response.c reports the others */
-            lii_incident_report(b->poller->mapping, LII_INCIDENT_DROPPED, 1,
-                                " drops a message of %s, which is too large for an event", queue->id);
+        if (kind == LI_SETTLE_DROP)
+            kind = give_up_message(b);
         if (kind == LI_SETTLE_RETRY)
             lii_settle(queue, b->items + i, to - i, kind, lii_plan_backoff_ms(queue->failures));
         else if (kind != 0)

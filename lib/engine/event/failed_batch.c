@@ -1,0 +1,51 @@
+/* failed_batch.c - stores the records that an event source mapping has given up as a failed job. mapping/steps/keep.c
+ * calls it. A retry of the job invokes the function asynchronously, with the event of the batch. */
+#include <stdio.h>
+
+#include "engine/event/event.h"
+
+int lii_failed_keeps_batches(const li_engine *engine)
+{
+    return engine->keeps_work && LII_CONFIG(engine, failed_events) != 0;
+}
+
+static void describe_batch(li_engine *engine, const lii_failed_batch *batch, lii_failed_row *row)
+{
+    const char *colon = strchr(batch->function, ':');
+
+    snprintf(row->function, sizeof row->function, "%.*s", (int)strcspn(batch->function, ":"), batch->function);
+    snprintf(row->qualifier, sizeof row->qualifier, "%s", colon ? colon + 1 : "");
+    lii_failed_row_set_type(row, lii_slice(batch->error, LI_Z));
+    snprintf(row->error_message, sizeof row->error_message, "%s", batch->message);
+    row->accepted_ms = batch->accepted_ms;
+    row->failed_ms = li_engine_now_ms(engine);
+    row->payload_len = batch->event.len;
+    row->attempts = batch->attempts;
+    row->condition = batch->condition;
+    row->origin.first_sent_ms = batch->accepted_ms;
+    row->origin.sequence = row->failed_ms * LII_FAILED_PER_MS;
+}
+
+li_status lii_failed_add_batch(li_engine *engine, const lii_failed_batch *batch, li_id *id)
+{
+    const li_slice none = { NULL, 0 };
+    lii_failed_rows rows = { .payload_len = batch->event.len };
+    lii_failed_row row = { .attempts = 0 };
+    li_queue_event as_event = { .header.payload_len = (uint32_t)batch->event.len };
+    li_status status = lii_kept_check_room(engine, &as_event, 1, 1, NULL);
+
+    if (status != LI_OK)
+        return status;
+    describe_batch(engine, batch, &row);
+    lii_engine_new_id(engine, &rows.id);
+    *id = rows.id;
+    lii_buf_init(&rows.row, &engine->allocator);
+    lii_buf_init(&rows.input, &engine->allocator);
+    status = lii_failed_row_write(&row, &rows.row);
+    if (status == LI_OK)
+        status = lii_failed_input_write(batch->event, none, none, &rows.input);
+    if (status == LI_OK)
+        status = lii_failed_write(engine, &rows);
+    lii_failed_rows_fini(&rows);
+    return status;
+}
