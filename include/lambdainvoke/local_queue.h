@@ -28,7 +28,8 @@ typedef struct li_local_queue_options {
     uint64_t visibility_timeout_ms;  /* up to 43200000, which is 12 hours (default: 30000) */
     uint64_t max_messages;           /* send beyond: LI_E_FULL; default 1000000 */
     uint64_t max_message_bytes;      /* default 1048576 */
-    uint64_t max_receive_count;      /* 0: no redrive. Beyond it, a FIFO queue without a dead-letter queue deletes a message */
+    uint64_t max_receive_count;      /* 0: no redrive. Beyond it, a FIFO queue without a dead-letter queue deletes a message,
+                                        except in a stored engine or a job queue */
     li_slice dead_letter_queue;      /* name of another local queue of the same kind; {NULL, 0}: none */
     uint64_t delay_ms;               /* DelaySeconds in milliseconds, up to 900000 */
     uint64_t is_change;              /* 1: update an existing queue; 0: fail with LI_E_CONFLICT */

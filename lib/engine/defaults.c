@@ -76,6 +76,11 @@ int lii_engine_keeps_work(const li_engine *engine)
     return engine->keeps_work;
 }
 
+int32_t li_private_engine_keeps_work(const li_engine *engine)
+{
+    return engine->keeps_work;
+}
+
 int lii_engine_keeps_records(const li_engine *engine)
 {
     return engine->keeps_records;

@@ -307,8 +307,9 @@ static int is_valid_sqs_name(li_slice name, int is_fifo)
     return lii_is_plain(name, QUEUE_NAME_MAX);
 }
 
-/* Checks the name of a new queue, and sets the options in which SQS differs from a plain local queue. */
-static li_status begin_queue(lii_sqs_settings *s, const cJSON *attributes, lii_aws_error *error)
+/* Checks the name of a new queue, and sets the options in which SQS differs from a plain local queue. An engine that keeps
+ * work has no default retention. */
+static li_status begin_queue(const li_engine *engine, lii_sqs_settings *s, const cJSON *attributes, lii_aws_error *error)
 {
     s->options.is_fifo = lii_aws_boolean(lii_aws_member(attributes, "FifoQueue")) == 1;
     if (!is_valid_sqs_name(s->options.name, (int)s->options.is_fifo)) {
@@ -320,14 +321,15 @@ static li_status begin_queue(lii_sqs_settings *s, const cJSON *attributes, lii_a
                             "Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length");
     }
     s->options.is_strict = 1;
-    s->options.retention_ms = RETENTION_S * UINT64_C(1000);
+    if (!li_private_engine_keeps_work(engine))
+        s->options.retention_ms = RETENTION_S * UINT64_C(1000);
     return LI_OK;
 }
 
 static li_status create(li_engine *engine, lii_sqs_settings *s, const cJSON *body, lii_aws_error *error)
 {
     li_slice name = s->options.name;
-    li_status status = begin_queue(s, lii_aws_map(body, "Attributes"), error);
+    li_status status = begin_queue(engine, s, lii_aws_map(body, "Attributes"), error);
     li_local_queue *queue;
 
     if (status != LI_OK)
@@ -418,7 +420,7 @@ li_status li_private_queue_deploy(li_api *api, const char *name, const cJSON *at
     s.options.name = lii_slice(name, LI_Z);
     s.options.is_change = 1;
     pthread_mutex_lock(&api->changing);
-    status = begin_queue(&s, attributes, &error);
+    status = begin_queue(api->engine, &s, attributes, &error);
     if (status != LI_OK)
         explain_name(name, &error);
     for (each = attributes->child; each && status == LI_OK; each = each->next) {

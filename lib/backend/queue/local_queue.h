@@ -41,6 +41,7 @@ typedef struct lii_local_host {
     void (*expired)(void *owner, const char *name, uint64_t n);
     /* the same for messages beyond max_receive_count in a FIFO queue without a dead-letter queue */
     void (*exhausted)(void *owner, const char *name, uint64_t n);
+    const int32_t *keeps_work;                /* while it is 1, such messages stay instead; NULL: it never is */
     int32_t is_restored;                      /* 1: the queue is being read from the store */
     int32_t is_timeout_stored;                /* 1: the queue already has this visibility timeout */
     const atomic_llong *max_bytes;            /* of all messages of one queue; NULL: no limit */

@@ -105,7 +105,7 @@ static size_t receive_own(li_local_queue *queue, const lii_local_loan *loan, li_
 
         /* As in SQS, a receive takes as many messages of one group as it can, which leaves the other groups to other consumers. */
         next = m->group_next && lii_local_is_visible(m->group_next) ? m->group_next : NULL;
-        if (queue->locked.max_receive_count > 0 && m->shown.receive_count - m->earlier_receives >= queue->locked.max_receive_count &&
+        if (lii_local_receive_limit_locked(queue) > 0 && m->shown.receive_count - m->earlier_receives >= queue->locked.max_receive_count &&
             lii_local_redrive_locked(queue, m, &rows, &moved)) {
             n_moved++;
             continue;

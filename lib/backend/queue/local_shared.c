@@ -270,7 +270,7 @@ li_status lii_shared_receive(li_local_queue *q, uint64_t timeout_ms, size_t max,
 
     pthread_mutex_lock(&q->lock);
     dead = q->locked.dead_letter;
-    how.max_receive_count = q->locked.max_receive_count;
+    how.max_receive_count = lii_local_receive_limit_locked(q);
     pthread_mutex_unlock(&q->lock);
     if (dead) {
         dead_letter = cluster_queue(dead);

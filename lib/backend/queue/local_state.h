@@ -111,6 +111,14 @@ static inline int lii_local_is_within_limit(const li_local_queue *queue, uint64_
     return !queue->host.max_bytes || bytes <= (uint64_t)atomic_load_explicit(queue->host.max_bytes, memory_order_relaxed);
 }
 
+/* The receives after which a message leaves its queue; 0: it never does. Without a dead-letter queue, only a FIFO queue deletes it. */
+static inline uint64_t lii_local_receive_limit_locked(const li_local_queue *queue)
+{
+    int keeps_work = queue->host.keeps_work && *queue->host.keeps_work;
+
+    return keeps_work && !queue->locked.dead_letter ? 0 : queue->locked.max_receive_count;
+}
+
 /* ---- local_index.c */
 lii_local_message *lii_local_message_of(lii_heap_node *node);
 /* Prepare lii_local_add_locked, which must follow: check the queue's limits, and find or create the message's group.

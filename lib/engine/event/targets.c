@@ -468,6 +468,7 @@ li_status lii_local_queues_keep(li_engine *engine, const li_store_ops *store, vo
     host->dead_letter = owner_dead_letter;
     host->expired = owner_expired;
     host->exhausted = owner_exhausted;
+    host->keeps_work = &engine->keeps_work;
     snprintf(host->arn, sizeof host->arn, "arn:%.20s:sqs:%.64s:%.64s:", li_engine_get_partition(engine), li_engine_get_region(engine),
              li_engine_get_account(engine));
     if ((engine->queue_ops.caps & LI_QUEUE_SHARED) && engine->queue == self)
