@@ -216,6 +216,7 @@ LI_API li_status li_engine_check(li_engine *engine, li_error *err);
  * A pause or a rate limit explains such a wait. So does a concurrency limit, or all workers or callers in poll mode, being held by handlers inside
  * their timeouts or by another process. A shared queue's functions count only where they have a handler, and a virtual clock's never do.
  * A mapping fails the check if it has work and makes no progress, or lacks its on-failure destination.
+ * In a stored engine or a job queue, so does a local queue of dead letters that has reached half of max_messages or limits.local_queue_bytes.
  * Errors: LI_E_IO err->subject names the backend or the function, and err->text the method or the cause; LI_E_FORKED.
  * Threads: any. Spec: REL-110. */
 LI_API li_status li_engine_check_backends(li_engine *engine, li_error *err);

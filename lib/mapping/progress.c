@@ -243,14 +243,32 @@ static li_status check_locked(li_mapping *m, li_error *err)
     return LI_OK;
 }
 
+/* Opens the lock, because a shared queue asks the database. The target is interned, so it stays valid. */
+static li_status check_dead_letters_locked(const li_mapping *m, li_error *err)
+{
+    const char *target = m->locked.is_live ? m->options.on_failure : NULL;
+    li_status status;
+
+    if (!target)
+        return LI_OK;
+    pthread_mutex_unlock(&m->registry->lock);
+    status = lii_dead_letters_check_target(m->engine, target, err);
+    pthread_mutex_lock(&m->registry->lock);
+    return status;
+}
+
+/* Returns the first fault that it finds. */
 li_status lii_mappings_check(void *registry, li_error *err)
 {
     lii_mappings *r = registry;
     li_status status = LI_OK;
 
     pthread_mutex_lock(&r->lock);
-    for (li_mapping *m = r->made; m && status == LI_OK; m = m->next_made)
+    for (li_mapping *m = r->made; m && status == LI_OK; m = m->next_made) {
         status = check_locked(m, err);
+        if (status == LI_OK)
+            status = check_dead_letters_locked(m, err);
+    }
     pthread_mutex_unlock(&r->lock);
     return status;
 }

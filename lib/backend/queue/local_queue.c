@@ -408,6 +408,30 @@ uint64_t li_local_queue_count(li_local_queue *queue)
     return n;
 }
 
+li_local_queue *lii_local_queue_dead_letters(li_local_queue *queue)
+{
+    li_local_queue *dead_letter;
+
+    pthread_mutex_lock(&queue->lock);
+    dead_letter = queue->locked.dead_letter;
+    pthread_mutex_unlock(&queue->lock);
+    return dead_letter;
+}
+
+const char *lii_local_queue_half_full(li_local_queue *queue)
+{
+    uint64_t n = li_local_queue_count(queue);
+    const char *limit = NULL;
+
+    pthread_mutex_lock(&queue->lock);
+    if (2 * n >= queue->locked.max_messages)
+        limit = "max_messages";
+    else if (!lii_local_is_within_limit(queue, 2 * queue->locked.bytes + 1))
+        limit = "limits.local_queue_bytes";
+    pthread_mutex_unlock(&queue->lock);
+    return limit;
+}
+
 void lii_local_queue_backlog(li_local_queue *q, int64_t *n_due, int64_t *age_ms)
 {
     uint64_t now_ms = lii_local_now(q);

@@ -55,6 +55,11 @@ void lii_local_queue_destroy(li_local_queue *queue);
 int lii_local_is_fifo_name(li_slice name);
 int lii_local_queue_has_listener(li_local_queue *queue); /* such as a mapping */
 
+li_local_queue *lii_local_queue_dead_letters(li_local_queue *queue); /* its dead-letter queue, or NULL */
+/* The name of a limit that the queue's messages fill at least half of, or NULL. A shared queue asks the database, and only for
+ * their number. */
+const char *lii_local_queue_half_full(li_local_queue *queue);
+
 /* Give a queue the options of a newly created one of the same name, and destroy that one. A trial only checks. The caller serializes
  * these calls. Errors: LI_E_CONFLICT the queue is neither restored nor to be changed; LI_E_INVALID dead-letter queues would form a cycle. */
 li_status lii_local_queue_renew(li_local_queue *queue, li_local_queue *created, int is_trial);

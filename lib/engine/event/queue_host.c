@@ -120,6 +120,8 @@ LII_COLD li_status li_engine_check_backends(li_engine *engine, li_error *err)
         status = lii_stalls_check(engine, err);
     if (status == LI_OK)
         status = lii_kept_check(engine, err);
+    if (status == LI_OK)
+        status = lii_dead_letters_check(engine, err);
     if (status != LI_OK)
         return status;
     mappings = lii_engine_registry(engine, LII_REGISTRY_MAPPINGS, NULL, NULL);

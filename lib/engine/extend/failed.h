@@ -44,6 +44,10 @@ typedef struct lii_waiting_records {
 typedef void (*lii_waiting_records_visitor)(void *user, const lii_waiting_records *records); /* it must not call the engine */
 li_status lii_undelivered_count(li_engine *engine, lii_waiting_records_visitor each, void *user, li_error *err);
 li_status lii_undelivered_run_now(li_engine *engine, uint64_t *n, li_error *err); /* adds to *n */
+/* The health rule for dead letters (event/dead_letters.c), for one destination, and for those of all functions and local queues.
+ * They are called without a lock. Errors: LI_E_IO a local queue is half full; LI_E_NOMEM. */
+li_status lii_dead_letters_check_target(li_engine *engine, const char *target, li_error *err);
+li_status lii_dead_letters_check(li_engine *engine, li_error *err);
 li_status lii_quarantine_count(li_engine *engine, uint64_t *n);
 /* Visits up to LII_FAILED_BATCH rows of the quarantine, and restores the intact ones for which choose returns 1 (event/quarantine.c). */
 typedef int (*lii_quarantine_chooser)(void *user, const lii_quarantined *row, lii_quarantined_kind kind);
