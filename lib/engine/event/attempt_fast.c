@@ -196,11 +196,11 @@ static int has_plain_tail(const lii_lane *lane, const li_lease *lease)
     return !lii_recursion_stops(lane->function, lii_tail_find(lease->tail, len, LI_TAIL_TRACE));
 }
 
-/* Whether the handler has snoozed its event or chosen its retry, or was asked to stop. */
+/* Whether the handler has snoozed its event, chosen its retry or reported failed records, or was asked to stop. */
 static int may_run_again(const li_invocation *inv)
 {
     return atomic_load_explicit(&inv->retry_after_ms, memory_order_relaxed) != LII_RETRY_BY_POLICY ||
-           atomic_load_explicit(&inv->is_cancelled, memory_order_relaxed);
+           atomic_load_explicit(&inv->is_cancelled, memory_order_relaxed) || (inv->response && lii_answer_names_failed_records(inv));
 }
 
 /* 0: this one needs the general way from its start. */

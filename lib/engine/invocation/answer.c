@@ -2,7 +2,9 @@
 #include <stdio.h>
 
 #include "base/cold.h"
+#include "base/os.h"
 #include "engine/invocation/invocation.h"
+#include "json/scan.h"
 #include "json/write.h"
 
 LII_COLD void lii_error_document(lii_buf *out, const char *type, const char *message, const char *request_id)
@@ -146,12 +148,31 @@ static void plain_answer(li_invocation *inv)
     }
 }
 
-/* A queued event's handler that has called no_retry or retry_after has failed, even if it then responds. */
+int lii_answer_names_failed_records(const li_invocation *inv)
+{
+    static const char member[] = "batchItemFailures";
+    lii_json_value failures, first;
+    size_t at = 0;
+
+    if (!inv->response || !inv->lane || !inv->engine->keeps_work)
+        return 0;
+    if (!lii_memmem(inv->response, inv->response_len, member, strlen(member)))
+        return 0;
+    if (lii_json_check(inv->response, inv->response_len, LII_JSON_DEPTH, NULL) != 0)
+        return 0;
+    failures = lii_json_get(lii_json_root(inv->response, inv->response_len), member, LI_Z);
+    return failures.type == LII_JSON_ARRAY && lii_json_next(failures, &at, NULL, &first);
+}
+
+/* A queued event's handler that has called no_retry or retry_after has failed, even if it then responds. So has one that
+ * reports failed records, as it may for a mapping's batch that is retried as a job. */
 static void success_answer(li_invocation *inv)
 {
     uint64_t after_ms = inv->lane ? atomic_load(&inv->retry_after_ms) : LII_RETRY_BY_POLICY;
 
-    if (after_ms == LII_RETRY_BY_POLICY || after_ms == LII_RETRY_SNOOZE)
+    if (after_ms == LII_RETRY_BY_POLICY && lii_answer_names_failed_records(inv))
+        own_document(inv, "RecordFailed", "the handler has reported batchItemFailures", 1);
+    else if (after_ms == LII_RETRY_BY_POLICY || after_ms == LII_RETRY_SNOOZE)
         plain_answer(inv);
     else if (after_ms == LII_RETRY_NEVER)
         own_document(inv, "NoRetry", "the handler has called no_retry", 1);

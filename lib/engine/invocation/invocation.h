@@ -384,6 +384,8 @@ li_status lii_tenant_check(uint32_t function_flags, li_slice tenant, li_error *e
 /* ---- answer.c: the documents that we write */
 
 void lii_answer_make(li_invocation *invocation);
+/* Whether a queued event's response has batchItemFailures, in an engine that keeps work. */
+int lii_answer_names_failed_records(const li_invocation *invocation);
 void lii_error_document(lii_buf *out, const char *type, const char *message, const char *request_id);
 uint64_t lii_billed_ms(const li_invocation *invocation);
 
