@@ -97,13 +97,10 @@ static void a_refused_event_is_an_error(const std::string &call)
     assert(was_logged("cannot store the event") && !was_logged("retry in memory"));
 }
 
-static void a_stream_is_stored_or_warned_of()
+static void a_stream_is_stored()
 {
-    open_file("unstored").add_stream("clicks");
-    assert(was_logged("local_sources.store"));
     for (bool is_first : { true, false }) {
         engine jobs = open_file("stored");
-        jobs.set("local_sources.store", 1);
         jobs.function("f", count).on_stream(jobs.add_stream("clicks"));
         if (is_first)
             jobs.stream("clicks").put("1");
@@ -146,7 +143,7 @@ try {
         an_event_survives_a_kill(call, false);
         an_event_survives_a_kill(call, true);
     }
-    a_stream_is_stored_or_warned_of();
+    a_stream_is_stored();
     for (const char *call : { "news", "bus", "upload" })
         a_refused_event_is_an_error(call);
     only_a_repeated_default_id_is_warned_of();

@@ -726,7 +726,6 @@ static void restart_with_stream(void)
     li_local_stream *stream;
 
     restart();
-    MUST(li_config_set(APP, "local_sources.store", 1, &rig.err));
     options.name = li_z("clicks");
     MUST(li_local_stream_new(APP, &options, &stream, &rig.err));
     MUST(li_local_stream_put(stream, "key", LI_Z, "1", LI_Z, NULL));
