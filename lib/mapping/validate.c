@@ -65,8 +65,8 @@ li_status lii_mapping_check_spec(li_engine *engine, const li_mapping_spec *s, li
         check_range("window_ms", s->window_ms, 0, WINDOW_MAX_MS, 0, err) != LI_OK ||
         check_range("max_concurrency", s->max_concurrency, CONCURRENCY_MIN, CONCURRENCY_MAX, 1, err) != LI_OK)
         return LI_E_VALIDATION;
-    if (s->response_types > LI_MAPPING_REPORT_BATCH_ITEM_FAILURES && s->response_types != LI_MAPPING_REPORT_IF_PRESENT &&
-        s->response_types != LI_MAPPING_REPORT_NOTHING)
+    if (s->response_types > LI_MAPPING_REPORT_BATCH_ITEM_FAILURES &&
+        s->response_types != LI_MAPPING_REPORT_IF_PRESENT && s->response_types != LI_MAPPING_REPORT_NOTHING)
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_OPTIONS_UNKNOWN, "response_types",
                          "unknown bits in response_types: 0x%x", s->response_types);
     if (properties.len > 0 &&

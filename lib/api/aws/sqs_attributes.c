@@ -309,7 +309,8 @@ static int is_valid_sqs_name(li_slice name, int is_fifo)
 
 /* Checks the name of a new queue, and sets the options in which SQS differs from a plain local queue. An engine that keeps
  * work has no default retention. */
-static li_status begin_queue(const li_engine *engine, lii_sqs_settings *s, const cJSON *attributes, lii_aws_error *error)
+static li_status begin_queue(const li_engine *engine, lii_sqs_settings *s, const cJSON *attributes,
+                             lii_aws_error *error)
 {
     s->options.is_fifo = lii_aws_boolean(lii_aws_member(attributes, "FifoQueue")) == 1;
     if (!is_valid_sqs_name(s->options.name, (int)s->options.is_fifo)) {

@@ -108,7 +108,7 @@ struct li_local_stream {
     const lii_stream_kind *kind;
     const li_allocator *allocator;
     li_engine *engine;
-    atomic_uint refs; /* one for the registry, and one for each reader */
+    atomic_uint refs;      /* one for the registry, and one for each reader */
     uint64_t retention_ms; /* 0: the default */
     uint64_t max_bytes, created_ms;
     lii_mappings *mappings; /* NULL unless the engine keeps work, so that the stream spares what they need */
@@ -180,7 +180,8 @@ li_status lii_stream_store_shards(const li_local_stream *stream);
 li_status lii_stream_store_records(li_local_stream *stream, const lii_stream_putting *puts);
 /* The same for one put, in two steps: lii_stream_store_submit follows without the lock, and calls done exactly once. */
 typedef struct lii_stream_rows lii_stream_rows;
-lii_stream_rows *lii_stream_store_prepare(li_local_stream *stream, const lii_stream_putting *put); /* NULL: out of memory */
+lii_stream_rows *lii_stream_store_prepare(li_local_stream *stream,
+                                          const lii_stream_putting *put); /* NULL: out of memory */
 void lii_stream_store_submit(lii_stream_rows *rows, li_store_done done, void *user);
 void lii_stream_store_forget(li_local_stream *stream, const lii_stream_record *record);
 li_status lii_topic_store_commit(const lii_stream_reader *reader, const lii_shard *partition, uint64_t offset);

@@ -48,8 +48,7 @@ static li_status add_job(const lii_polled_batch *b, size_t at, size_t n, const l
         job.condition = LI_CONDITION_EVENT_AGE_EXCEEDED;
     describe_last_error(b, error);
     lii_batch_place(b, place);
-    snprintf(message, sizeof message, "%s (records of %s, %s)", error,
-             m->info.source_arn, place);
+    snprintf(message, sizeof message, "%s (records of %s, %s)", error, m->info.source_arn, place);
     status = lii_failed_add_batch(m->engine, &job, &id);
     if (status != LI_OK)
         return status;
