@@ -209,7 +209,7 @@ START_TEST(test_a_rule_sends_to_a_fifo_queue_a_topic_and_a_stream)
     TRIGGER("events", NULL,
             RULE("'targetArn':'arn:aws:kinesis:us-east-1:000000000000:stream/s','partitionKeyPath':'$.detail.id'"));
     CALL("events", "PutEvents", EVENT, 200, "'FailedEntryCount':0");
-    ck_assert_int_eq(disk.n_submits, 1);
+    ck_assert_int_eq(disk.n_submits, 2); /* one for both queues, and one for the stream */
     HAS(receive("ordered.fifo"), "'Body':'{`id`:`k7`}'");
     HAS(got.body, "'MessageGroupId':'g'");
     ck_assert_str_eq(bodies("raw"), "{\"order\":\"k7\"} ");

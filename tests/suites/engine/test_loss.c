@@ -384,6 +384,7 @@ START_TEST(test_a_mapping_ignores_reported_failures)
     open_engine(_i);
     MUST(li_function_add(engine, "ship", succeed, response, &err));
     MUST(li_local_queue_add(engine, "orders", NULL, 0, &err));
+    spec.response_types = LI_MAPPING_REPORT_NOTHING;
     MUST(li_function_on_queue(engine, "ship", "orders", &spec, &err));
     send_messages("orders", 2);
     run();

@@ -197,7 +197,7 @@ static void forward_an_event(void)
 
     open_app();
     add_clicks();
-    snprintf(options, sizeof options, "{\"pattern\":{\"source\":[\"shop\"]},\"targetArn\":\"%s\"}",
+    snprintf(options, sizeof options, "{\"ruleName\":\"r\",\"pattern\":{\"source\":[\"shop\"]},\"targetArn\":\"%s\"}",
              li_local_stream_get_arn(clicks));
     spec.kind = li_z("events");
     spec.id = li_z("forward");
