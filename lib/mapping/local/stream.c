@@ -242,9 +242,9 @@ static lii_stream_record *record_new(const li_local_stream *s, const lii_shard *
         r = lii_alloc(s->allocator, sizeof *r + key.len + data.len + json.len + headers.len);
     if (r) {
         memcpy(r, &head, sizeof head);
-        if (key.len > 0)
+        if (key.ptr)
             memcpy(r->bytes, key.ptr, key.len);
-        if (data.len > 0)
+        if (data.ptr)
             memcpy(r->bytes + key.len, data.ptr, data.len);
         memcpy(r->bytes + key.len + data.len, json.data, json.len);
         if (headers.len > 0)
