@@ -53,8 +53,6 @@ void lii_stream_release(li_local_stream *s)
         next = g->next;
         lii_free(s->allocator, g);
     }
-    pthread_cond_destroy(&s->waiting.written);
-    pthread_mutex_destroy(&s->waiting.lock);
     pthread_mutex_destroy(&s->lock);
     lii_free(s->allocator, s->shards);
     lii_free(s->allocator, s);
@@ -118,8 +116,6 @@ static li_local_stream *stream_new(li_engine *engine, const li_local_stream_opti
         return NULL;
     }
     pthread_mutex_init(&s->lock, NULL);
-    pthread_mutex_init(&s->waiting.lock, NULL);
-    pthread_cond_init(&s->waiting.written, NULL);
     atomic_init(&s->refs, 1);
     s->allocator = allocator;
     lii_table_init(&s->groups_by_name, allocator);
@@ -371,7 +367,7 @@ static uint64_t trim_shard_locked(li_local_stream *s, lii_shard *shard, uint64_t
 
         if (now_ms <= first->arrival_ms || now_ms - first->arrival_ms <= lii_stream_retention_ms(s))
             break;
-        if (is_spared_locked(s, shard, first, now_ms))
+        if (first->is_pending || is_spared_locked(s, shard, first, now_ms))
             break;
         if (!shard->is_revoked && is_unread_locked(s, shard, first))
             n_unread++;
@@ -420,7 +416,7 @@ static lii_shard *oldest_finished_locked(const li_local_stream *s)
     for (lii_shard *shard = s->shards; shard < s->shards + s->n_shards; shard++) {
         const lii_stream_record *first = shard->n > 0 ? shard->records[shard->first] : NULL;
 
-        if (!first || (s->mappings && first->sequence > shard->unneeded))
+        if (!first || first->is_pending || (s->mappings && first->sequence > shard->unneeded))
             continue;
         if (oldest && first->arrival_ms >= oldest->records[oldest->first]->arrival_ms)
             continue;
@@ -496,6 +492,9 @@ li_status lii_stream_append_locked(li_local_stream *s, lii_stream_putting *put)
         lii_free(s->allocator, r);
         return status;
     }
+    if (shard->n_pending++ == 0)
+        shard->settled = *last;
+    r->is_pending = 1;
     append(s, shard, r);
     ++*last;
     put->record = r;
@@ -505,14 +504,31 @@ li_status lii_stream_append_locked(li_local_stream *s, lii_stream_putting *put)
     return LI_OK;
 }
 
-void lii_stream_unappend_locked(li_local_stream *s, const lii_stream_putting *put)
+static void remove_record_locked(li_local_stream *s, lii_shard *shard, lii_stream_record *r)
+{
+    size_t at = lii_shard_find(shard, r->sequence - 1);
+    lii_stream_record **records = shard->records + shard->first;
+
+    shard->n--;
+    memmove(records + at, records + at + 1, (shard->n - at) * sizeof(lii_stream_record *));
+    s->bytes -= size_of(r);
+    lii_stream_record_release(s, r);
+}
+
+/* A topic uses the offsets of failed puts again, unless a later put has succeeded. Otherwise a committed offset could
+ * be beyond the last stored record after a restart. */
+void lii_stream_settle_locked(li_local_stream *s, const lii_stream_putting *put, li_status status)
 {
     lii_shard *shard = &s->shards[put->shard];
 
-    shard->n--;
-    --*last_sequence_of(s, shard);
-    s->bytes -= size_of(put->record);
-    lii_stream_record_release(s, put->record);
+    put->record->is_pending = 0;
+    if (status != LI_OK)
+        remove_record_locked(s, shard, put->record);
+    else if (put->sequence > shard->settled)
+        shard->settled = put->sequence;
+    if (--shard->n_pending == 0 && s->kind->is_topic)
+        shard->sequence = shard->settled;
+    lii_stream_notify_locked(s, LI_SOURCE_READY); /* also after a failure, for the records behind it */
 }
 
 /* ---- shards */

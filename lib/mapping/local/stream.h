@@ -3,8 +3,8 @@
  * topic.c let mappings read them, stream_store.c stores them, and registry.c finds them.
  *
  * A record is one block of memory with its key, its data and its JSON for events. It lives until it is trimmed and no
- * fetch holds it. A stream's lock is held during writes to the store. It is taken before the lock of the mappings, to
- * notify them of new records. */
+ * fetch holds it. A stream's lock is open while records and offsets are written to the store, and held while its shards
+ * are. It is taken before the lock of the mappings, to notify them of new records. */
 #ifndef LII_MAPPING_LOCAL_STREAM_H
 #define LII_MAPPING_LOCAL_STREAM_H
 
@@ -33,7 +33,8 @@ typedef struct lii_stream_record {
     size_t data_at, data_end; /* the range of the JSON with the data members and the comma before them */
     size_t kinesis_end;       /* the offset of the brace that closes "kinesis" */
     char sequence_text[24];
-    char bytes[]; /* key, data, JSON, headers */
+    int is_pending; /* its put waits for the store, so it is neither fetched nor trimmed */
+    char bytes[];   /* key, data, JSON, headers */
 } lii_stream_record;
 
 typedef struct lii_shard {
@@ -43,6 +44,8 @@ typedef struct lii_shard {
     int32_t is_closed;
     int32_t is_revoked;          /* in a topic: the partition is assigned to another consumer */
     uint64_t sequence;           /* in a topic: the sequence of its last record */
+    size_t n_pending;            /* of its records */
+    uint64_t settled;            /* while there are any: the highest sequence of the others so far */
     uint64_t finished;           /* the last record that any mapping has finished or skipped */
     uint64_t unneeded;           /* no mapping needs this record or earlier ones (needed.c) */
     lii_stream_record **records; /* n records, beginning at index first */
@@ -80,13 +83,10 @@ typedef struct lii_stream_reader {
 
 /* A put, from its call until its record is stored. */
 typedef struct lii_stream_putting {
-    struct lii_stream_putting *next;
     lii_stream_content content;
     uint32_t route;            /* the hash key, or the partition of a topic */
-    lii_stream_record *record; /* valid only under the stream's lock */
-    int is_done;
-    li_status status;
-    uint32_t shard; /* this and the next two are results */
+    lii_stream_record *record; /* valid while it is pending, or until the stream's lock is opened */
+    uint32_t shard;            /* this and the next two are results */
     uint64_t sequence;
     char sequence_text[24];
 } lii_stream_putting;
@@ -112,12 +112,6 @@ struct li_local_stream {
     uint64_t retention_ms; /* 0: the default */
     uint64_t max_bytes, created_ms;
     lii_mappings *mappings; /* NULL unless the engine keeps work, so that the stream spares what they need */
-    struct {
-        pthread_mutex_t lock; /* never held together with the stream's */
-        pthread_cond_t written;
-        lii_stream_putting *first, *last;
-        int is_writing;
-    } waiting; /* the puts that will share the next commit */
     /* limits.local_stream_bytes, which replaces the default of max_bytes; NULL: it does not */
     const atomic_llong *setting;
     char arn[520];
@@ -128,6 +122,7 @@ struct li_local_stream {
     uint64_t sequence;    /* in a stream: the sequence of its last record */
     uint64_t review_ms;   /* until then, retention relies on lii_shard.unneeded; 0: those values may be too high */
     size_t bytes;
+    int is_removing;   /* a thread is removing the rows of trimmed records */
     lii_buf trimmed;   /* keys of the rows that are still to be removed */
     lii_shard *shards; /* has capacity for LII_SHARDS_MAX, so shards never move */
     size_t n_shards;
@@ -155,10 +150,10 @@ li_status lii_stream_add(li_engine *engine, const li_local_stream_options *optio
                          li_local_stream **stream, li_error *err);
 int lii_stream_is_name(li_slice name, size_t max);
 uint64_t lii_stream_retention_ms(const li_local_stream *stream);
-/* Appends the record in memory, and sets the results of the put. It notifies nobody. */
+/* Appends a pending record, and sets the results of the put. */
 li_status lii_stream_append_locked(li_local_stream *stream, lii_stream_putting *put);
-/* Takes a record back that could not be stored. Call it for all appends since the lock was taken, in any order. */
-void lii_stream_unappend_locked(li_local_stream *stream, const lii_stream_putting *put);
+/* Lets mappings fetch that record, or removes it again if its write has failed with this status. */
+void lii_stream_settle_locked(li_local_stream *stream, const lii_stream_putting *put, li_status status);
 
 /* ---- stream_put.c: appends a record, and waits until it is stored. The caller sets content and route. */
 li_status lii_stream_put(li_local_stream *stream, lii_stream_putting *put);
@@ -176,18 +171,18 @@ li_status lii_stream_restore_record(li_local_stream *stream, lii_shard *shard, c
 /* read the shards and records of a new stream */
 li_status lii_stream_store_open(li_local_stream *stream, li_error *err);
 li_status lii_stream_store_shards(const li_local_stream *stream);
-/* Writes the records of a list of puts in one commit. Those without a record are skipped. */
-li_status lii_stream_store_records(li_local_stream *stream, const lii_stream_putting *puts);
-/* The same for one put, in two steps: lii_stream_store_submit follows without the lock, and calls done exactly once. */
+/* Opens the lock meanwhile. */
+li_status lii_stream_store_record(li_local_stream *stream, const lii_stream_putting *put);
+/* The same without waiting, in two steps: lii_stream_store_submit follows without the lock, and calls done once. */
 typedef struct lii_stream_rows lii_stream_rows;
 lii_stream_rows *lii_stream_store_prepare(li_local_stream *stream,
                                           const lii_stream_putting *put); /* NULL: out of memory */
 void lii_stream_store_submit(lii_stream_rows *rows, li_store_done done, void *user);
 void lii_stream_store_forget(li_local_stream *stream, const lii_stream_record *record);
+/* Call this one without the lock. */
 li_status lii_topic_store_commit(const lii_stream_reader *reader, const lii_shard *partition, uint64_t offset);
-/* Read the reader's committed offset. If there is none, store where it starts, so that LATEST does not skip records
- * after a restart. */
-li_status lii_topic_store_start(const lii_stream_reader *reader, const lii_shard *partition, uint64_t first);
+/* Reads the reader's committed offset into its group. LI_E_NOT_FOUND: the store has none yet. */
+li_status lii_topic_store_read(const lii_stream_reader *reader, const lii_shard *partition);
 
 /* Asks the finders of li_source_finder_add. LI_E_NOT_FOUND: none of them has the source. */
 li_status lii_finders_ask(li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err);

@@ -1,10 +1,10 @@
 /* stream_put.c - the calls that put a record into a local stream. Programs, the APIs and triggers call them, and
  * table.c and topic.c use lii_stream_put.
  *
- * A stream's lock is held while its records are written, so no mapping sees a record whose put then fails. Puts that
- * arrive meanwhile wait in a list. One of their threads then writes all of them in one commit. */
+ * A record gets its place in its shard first, and is pending while it is written. The stream's lock is open meanwhile,
+ * so that the store can commit concurrent puts together. A write may also run the callbacks of other calls that share
+ * its commit, and those may use the stream. */
 #include "base/crc.h"
-#include "base/list.h"
 #include "base/options.h"
 #include "base/sends.h"
 #include "base/stream_submit.h"
@@ -12,70 +12,21 @@
 
 enum { PARTITION_KEY_MAX = 256 };
 
-/* ---- sharing a commit */
-
-/* Sets the status of each put. */
-static void write_puts(li_local_stream *s, lii_stream_putting *puts)
-{
-    int has_records = 0;
-    li_status stored;
-
-    pthread_mutex_lock(&s->lock);
-    lii_stream_trim_locked(s);
-    for (lii_stream_putting *put = puts; put; put = put->next)
-        put->status = lii_stream_append_locked(s, put);
-    stored = lii_stream_store_records(s, puts);
-    for (lii_stream_putting *put = puts; put; put = put->next) {
-        if (put->status != LI_OK)
-            continue;
-        put->status = stored;
-        if (stored == LI_OK)
-            has_records = 1;
-        else
-            lii_stream_unappend_locked(s, put);
-    }
-    if (has_records)
-        lii_stream_notify_locked(s, LI_SOURCE_READY);
-    pthread_mutex_unlock(&s->lock);
-}
-
-/* Opens the lock of the waiting puts meanwhile. */
-static void write_waiting_puts_locked(li_local_stream *s)
-{
-    lii_stream_putting *puts = s->waiting.first;
-
-    s->waiting.first = NULL;
-    s->waiting.last = NULL;
-    s->waiting.is_writing = 1;
-    pthread_mutex_unlock(&s->waiting.lock);
-    write_puts(s, puts);
-    pthread_mutex_lock(&s->waiting.lock);
-    for (; puts; puts = puts->next)
-        puts->is_done = 1;
-    s->waiting.is_writing = 0;
-    pthread_cond_broadcast(&s->waiting.written);
-}
-
 li_status lii_stream_put(li_local_stream *s, lii_stream_putting *put)
 {
     li_status status = lii_sends_check(lii_engine_serial(s->engine), "a record", NULL);
 
     if (status != LI_OK)
         return status;
-    if (!s->table[0]) {
-        write_puts(s, put);
-        return put->status;
+    pthread_mutex_lock(&s->lock);
+    lii_stream_trim_locked(s);
+    status = lii_stream_append_locked(s, put);
+    if (status == LI_OK) {
+        status = lii_stream_store_record(s, put);
+        lii_stream_settle_locked(s, put, status);
     }
-    pthread_mutex_lock(&s->waiting.lock);
-    LII_LIST_ADD(s->waiting.first, s->waiting.last, put);
-    while (!put->is_done) {
-        if (s->waiting.is_writing)
-            pthread_cond_wait(&s->waiting.written, &s->waiting.lock);
-        else
-            write_waiting_puts_locked(s);
-    }
-    pthread_mutex_unlock(&s->waiting.lock);
-    return put->status;
+    pthread_mutex_unlock(&s->lock);
+    return status;
 }
 
 /* ---- PutRecord */
@@ -144,7 +95,8 @@ li_status li_local_stream_put_record(li_local_stream *s, li_local_record *record
 
 /* ---- with a callback */
 
-/* *rows stays NULL for a stream in memory. */
+/* The record does not stay pending, because the end of a submit must not need the lock, which a split holds while it
+ * writes. *rows stays NULL for a stream in memory. */
 static li_status append_unstored_locked(li_local_stream *s, lii_stream_putting *put, lii_stream_rows **rows)
 {
     li_status status;
@@ -155,12 +107,10 @@ static li_status append_unstored_locked(li_local_stream *s, lii_stream_putting *
         return status;
     if (s->table[0])
         *rows = lii_stream_store_prepare(s, put);
-    if (s->table[0] && !*rows) {
-        lii_stream_unappend_locked(s, put);
-        return LI_E_NOMEM;
-    }
-    lii_stream_notify_locked(s, LI_SOURCE_READY);
-    return LI_OK;
+    if (s->table[0] && !*rows)
+        status = LI_E_NOMEM;
+    lii_stream_settle_locked(s, put, status);
+    return status;
 }
 
 li_status lii_stream_submit(li_local_stream *s, li_slice key, li_slice data, li_store_done done, void *user)

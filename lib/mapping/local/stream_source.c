@@ -156,6 +156,21 @@ void lii_reader_finished(lii_stream_reader *r, const li_source_lane *lane, li_sl
     pthread_mutex_unlock(&r->stream->lock);
 }
 
+/* A mapping without a committed offset stores where it starts, so that LATEST skips no records after a restart. Opens
+ * the lock for that. */
+static li_status load_offset_locked(const lii_stream_reader *r, const lii_shard *partition, uint64_t first)
+{
+    li_status status = lii_topic_store_read(r, partition);
+
+    if (status != LI_E_NOT_FOUND)
+        return status;
+    pthread_mutex_unlock(&r->stream->lock);
+    status = lii_topic_store_commit(r, partition, first);
+    pthread_mutex_lock(&r->stream->lock);
+    return status;
+}
+
+/* No position is after a pending record of a topic, whose offset may be used again. */
 li_status lii_reader_start(void *self, const li_source_lane *lane, const li_source_position *from)
 {
     lii_stream_reader *r = self;
@@ -167,6 +182,8 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
 
     pthread_mutex_lock(&s->lock);
     last = s->kind->is_topic ? shard->sequence : s->sequence;
+    if (s->kind->is_topic && shard->n_pending > 0)
+        last = shard->settled;
     if (from->kind == LI_POSITION_STORED) {
         after = sequence_of(s, from->stored);
         if (after > last) /* the checkpoint is of an earlier stream of this name */
@@ -175,10 +192,12 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
         after = last;
     } else if (from->kind == LI_POSITION_TIME) {
         after = before_time(shard, last, lii_engine_steady_of(s->engine, from->time_ms));
+        if (after > last)
+            after = last;
     }
     status = reserve(r, s->n_shards);
     if (status == LI_OK && r->group)
-        status = lii_topic_store_start(r, shard, after);
+        status = load_offset_locked(r, shard, after);
     if (status == LI_OK) {
         if (from->kind != LI_POSITION_STORED && r->group && r->group->committed[shard - s->shards] != UINT64_MAX)
             after = r->group->committed[shard - s->shards]; /* a committed offset takes precedence (ESM-143) */
@@ -221,6 +240,7 @@ static char *checkpoint_text(const li_local_stream *s, uint64_t after)
     return lii_copy_text(s->allocator, text, (size_t)snprintf(text, sizeof text, "%llu", (unsigned long long)after));
 }
 
+/* A fetch ends before a pending record. Its put wakes the mapping again. */
 li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch)
 {
     lii_stream_reader *r = self;
@@ -246,6 +266,8 @@ li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait
     for (i = lii_shard_find(shard, at->after); i < shard->n && fetch->n < fetch->max && bytes < FETCH_BYTES; i++) {
         lii_stream_record *record = shard->records[shard->first + i];
 
+        if (record->is_pending)
+            break;
         fill_item(s->engine, &fetch->items[fetch->n++], record);
         bytes += record->data_len;
         at->after = record->sequence;

@@ -2,9 +2,8 @@
  * stream.c, stream_put.c, topic.c and registry.c call it.
  *
  * Each has a table of its own. Its first row describes the shards, and the others are records, by shard and sequence
- * number. Rows are written under the stream's lock, before the change becomes visible. The rows of trimmed records are
- * removed with the next write. The offsets that mappings commit are rows of the table "checkpoint", which
- * mapping/steps/checkpoint.c removes with their mapping. */
+ * number. The rows of trimmed records are removed at the next put. The offsets that mappings commit are rows of the
+ * table "checkpoint", which mapping/steps/checkpoint.c removes with their mapping. */
 #include <stdio.h>
 
 #include "base/log.h"
@@ -75,29 +74,6 @@ void lii_stream_store_forget(li_local_stream *s, const lii_stream_record *r)
     s->trimmed.status = LI_OK;
 }
 
-/* This is a write of its own, which needs no space on a full disk. Offsets of a topic must continue after its last
- * record is gone. */
-static void remove_trimmed(li_local_stream *s)
-{
-    size_t n = s->trimmed.len / KEY_SIZE;
-    size_t i;
-    li_store_change *changes;
-
-    if (n == 0)
-        return;
-    if (n > REMOVED_AT_ONCE)
-        n = REMOVED_AT_ONCE;
-    changes = lii_alloc(s->allocator, n * sizeof *changes);
-    if (!changes)
-        return;
-    for (i = 0; i < n; i++)
-        changes[i] = lii_row_change(s->table, s->trimmed.data + s->trimmed.len - (i + 1) * KEY_SIZE, NULL);
-    if ((!s->kind->is_topic || lii_stream_store_shards(s) == LI_OK) &&
-        lii_store_write(s->engine, changes, n, NULL) == LI_OK)
-        s->trimmed.len -= n * KEY_SIZE;
-    lii_free(s->allocator, changes);
-}
-
 /* The changes of one write. */
 struct lii_stream_rows {
     li_engine *engine;
@@ -142,6 +118,34 @@ static void rows_add_record(lii_stream_rows *rows, const lii_stream_putting *put
     lii_buf_add(&rows->changes, &change, sizeof change);
 }
 
+/* Takes up to max keys off the stream's list of trimmed records, and returns their number. */
+static size_t rows_add_removals(lii_stream_rows *rows, li_local_stream *s, size_t max)
+{
+    const li_store_change removal = { .is_removal = 1 };
+    size_t n = 0;
+
+    for (; n < max && s->trimmed.len > 0; n++) {
+        s->trimmed.len -= KEY_SIZE;
+        lii_buf_add(&rows->text, s->trimmed.data + s->trimmed.len, KEY_SIZE);
+        lii_buf_add(&rows->changes, &removal, sizeof removal);
+    }
+    return n;
+}
+
+static void rows_add_shards(lii_stream_rows *rows, const li_local_stream *s)
+{
+    li_store_change change = { .is_removal = 0 };
+    char key[KEY_SIZE] = "";
+    size_t at;
+
+    memcpy(key, shards_key, sizeof shards_key);
+    lii_buf_add(&rows->text, key, sizeof key);
+    at = rows->text.len;
+    write_shards(s, &rows->text);
+    change.value.len = rows->text.len - at;
+    lii_buf_add(&rows->changes, &change, sizeof change);
+}
+
 static li_store_change *changes_of(const lii_stream_rows *rows)
 {
     return (li_store_change *)(void *)rows->changes.data;
@@ -169,22 +173,52 @@ static li_status rows_finish(lii_stream_rows *rows)
     return LI_OK;
 }
 
-li_status lii_stream_store_records(li_local_stream *s, const lii_stream_putting *puts)
+/* Opens the stream's lock meanwhile. */
+static li_status rows_write(lii_stream_rows *rows, li_local_stream *s)
+{
+    li_status status = rows_finish(rows);
+
+    if (status != LI_OK)
+        return status;
+    pthread_mutex_unlock(&s->lock);
+    status = lii_store_write(s->engine, changes_of(rows), count_of(rows), NULL);
+    pthread_mutex_lock(&s->lock);
+    return status;
+}
+
+/* This is a write of its own, which needs no space on a full disk. The offsets of a topic must continue after its last
+ * record is gone, so its shards are written too. Only one thread does this at a time, to keep those rows in order. */
+static void remove_trimmed(li_local_stream *s)
+{
+    lii_stream_rows rows;
+    size_t n;
+
+    if (s->trimmed.len == 0 || s->is_removing)
+        return;
+    s->is_removing = 1;
+    rows_init(&rows, s);
+    n = rows_add_removals(&rows, s, REMOVED_AT_ONCE);
+    if (s->kind->is_topic)
+        rows_add_shards(&rows, s);
+    if (rows_write(&rows, s) != LI_OK && rows.text.status == LI_OK) {
+        lii_buf_add(&s->trimmed, rows.text.data, n * KEY_SIZE);
+        s->trimmed.status = LI_OK;
+    }
+    rows_fini(&rows);
+    s->is_removing = 0;
+}
+
+li_status lii_stream_store_record(li_local_stream *s, const lii_stream_putting *put)
 {
     lii_stream_rows rows;
     li_status status;
 
     if (!s->table[0])
         return LI_OK;
+    remove_trimmed(s);
     rows_init(&rows, s);
-    for (; puts; puts = puts->next)
-        if (puts->record)
-            rows_add_record(&rows, puts);
-    status = rows_finish(&rows);
-    if (status == LI_OK && count_of(&rows) > 0) {
-        remove_trimmed(s);
-        status = lii_store_write(s->engine, changes_of(&rows), count_of(&rows), NULL);
-    }
+    rows_add_record(&rows, put);
+    status = rows_write(&rows, s);
     rows_fini(&rows);
     return status;
 }
@@ -192,18 +226,13 @@ li_status lii_stream_store_records(li_local_stream *s, const lii_stream_putting 
 /* remove_trimmed would wait, so some removals go with the record. If they fail, a restart trims those rows again. */
 lii_stream_rows *lii_stream_store_prepare(li_local_stream *s, const lii_stream_putting *put)
 {
-    const li_store_change removal = { .is_removal = 1 };
     lii_stream_rows *rows = lii_alloc(s->allocator, sizeof *rows);
 
     if (!rows)
         return NULL;
     rows_init(rows, s);
     rows_add_record(rows, put);
-    for (size_t i = 0; i < REMOVED_WITH_SUBMIT && s->trimmed.len > 0; i++) {
-        s->trimmed.len -= KEY_SIZE;
-        lii_buf_add(&rows->text, s->trimmed.data + s->trimmed.len, KEY_SIZE);
-        lii_buf_add(&rows->changes, &removal, sizeof removal);
-    }
+    rows_add_removals(rows, s, REMOVED_WITH_SUBMIT);
     if (rows_finish(rows) == LI_OK)
         return rows;
     rows_fini(rows);
@@ -351,17 +380,13 @@ li_status lii_topic_store_commit(const lii_stream_reader *r, const lii_shard *pa
     return lii_checkpoint_write(r->stream->engine, NULL, &change, 1, NULL);
 }
 
-li_status lii_topic_store_start(const lii_stream_reader *r, const lii_shard *partition, uint64_t first)
+li_status lii_topic_store_read(const lii_stream_reader *r, const lii_shard *partition)
 {
     uint64_t *committed = &r->group->committed[partition - r->stream->shards];
     char key[CHECKPOINT_KEY_SIZE];
-    li_status status;
 
     if (!r->stream->table[0] || *committed != UINT64_MAX)
         return LI_OK;
-    status = lii_store_get(r->stream->engine, LII_S("checkpoint"), lii_slice(checkpoint_key(r, partition, key), LI_Z),
-                           read_offset, committed);
-    if (status != LI_E_NOT_FOUND)
-        return status;
-    return lii_topic_store_commit(r, partition, first);
+    return lii_store_get(r->stream->engine, LII_S("checkpoint"), lii_slice(checkpoint_key(r, partition, key), LI_Z),
+                         read_offset, committed);
 }

@@ -265,14 +265,14 @@ static li_status topic_commit(void *self, const li_source_lane *lane, const char
 
     if (!lii_log_offset(position, len, &offset))
         return LI_E_INVALID;
-    pthread_mutex_lock(&r->stream->lock);
     status = lii_topic_store_commit(r, partition, offset);
-    if (status == LI_OK)
-        r->group->committed[partition - r->stream->shards] = offset;
+    if (status != LI_OK)
+        return status;
+    pthread_mutex_lock(&r->stream->lock);
+    r->group->committed[partition - r->stream->shards] = offset;
     pthread_mutex_unlock(&r->stream->lock);
-    if (status == LI_OK)
-        lii_reader_finished(r, lane, lii_slice(position, len));
-    return status;
+    lii_reader_finished(r, lane, lii_slice(position, len));
+    return LI_OK;
 }
 
 static const li_source_ops ops = { .size = sizeof ops,

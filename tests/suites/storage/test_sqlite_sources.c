@@ -149,9 +149,15 @@ END_TEST
 
 enum { N_THREADS = 8, PUTS_EACH = 25 };
 
+static atomic_int n_writing, n_overlaps;
+
+/* SQLite commits the writes that overlap together. */
 static li_status write_slowly(void *self, const li_store_change *changes, size_t n, li_error *err)
 {
+    if (n_writing++ > 0)
+        n_overlaps++;
     poll(NULL, 0, 2);
+    n_writing--;
     return watch_write(self, changes, n, err);
 }
 
@@ -163,8 +169,8 @@ static void *put_in_thread(void *n_stored)
     return NULL;
 }
 
-/* One of the commits fails. */
-START_TEST(test_concurrent_puts_share_a_commit_and_its_result)
+/* One of the writes fails, while later records wait behind it. */
+START_TEST(test_concurrent_puts_do_not_wait_for_each_other)
 {
     pthread_t threads[N_THREADS];
     atomic_int n_stored = 0;
@@ -179,13 +185,52 @@ START_TEST(test_concurrent_puts_share_a_commit_and_its_result)
         ck_assert_int_eq(pthread_create(&threads[i], NULL, put_in_thread, &n_stored), 0);
     for (int i = 0; i < N_THREADS; i++)
         pthread_join(threads[i], NULL);
-    ck_assert_int_lt(watched.n_writes, N_THREADS * PUTS_EACH);
-    ck_assert_int_lt(n_stored, N_THREADS * PUTS_EACH);
+    ck_assert_int_gt(n_overlaps, 0);
+    ck_assert_int_eq(n_stored, N_THREADS * PUTS_EACH - 1);
     ck_assert_uint_eq(count_records(), (uint64_t)n_stored);
     watched.fail_at = 0;
     restart_with_clicks();
     read_clicks("count");
     await_runs(n_stored);
+}
+END_TEST
+
+START_TEST(test_a_running_mapping_gets_each_record_of_concurrent_puts)
+{
+    pthread_t threads[N_THREADS];
+    atomic_int n_stored = 0;
+
+    kind = _i;
+    restart_with_clicks();
+    read_clicks("count");
+    MUST(li_engine_start(APP, 2, &rig.err));
+    for (int i = 0; i < N_THREADS; i++)
+        ck_assert_int_eq(pthread_create(&threads[i], NULL, put_in_thread, &n_stored), 0);
+    for (int i = 0; i < N_THREADS; i++)
+        pthread_join(threads[i], NULL);
+    while (rig.n_runs < N_THREADS * PUTS_EACH)
+        poll(NULL, 0, 1);
+    MUST(li_engine_stop(APP, 10000, NULL, NULL));
+    ck_assert_int_eq(rig.n_runs, N_THREADS * PUTS_EACH);
+}
+END_TEST
+
+static void put_when_accepted(void *user, li_status status, const li_id *id)
+{
+    (void)user;
+    (void)id;
+    ck_assert_int_eq(status, LI_OK);
+    put_records(1);
+}
+
+/* The put commits the send too, and so runs its callback. */
+START_TEST(test_the_callback_of_a_send_may_put_during_a_put)
+{
+    kind = _i;
+    restart_with_clicks();
+    MUST(li_event_submit(APP, "scripted", LI_Z, "1", LI_Z, NULL, put_when_accepted, NULL, &rig.err));
+    put_records(1);
+    ck_assert_uint_eq(count_records(), 2);
 }
 END_TEST
 
@@ -488,7 +533,9 @@ Suite *suite_sqlite_sources(void)
     tcase_set_timeout(tcase, 30);
     tcase_add_loop_test(tcase, test_records_survive_a_kill_and_a_weekend, 0, N_KINDS);
     tcase_add_loop_test(tcase, test_a_put_that_is_not_stored_leaves_no_record, 0, N_KINDS);
-    tcase_add_loop_test(tcase, test_concurrent_puts_share_a_commit_and_its_result, 0, N_KINDS);
+    tcase_add_loop_test(tcase, test_concurrent_puts_do_not_wait_for_each_other, 0, N_KINDS);
+    tcase_add_loop_test(tcase, test_a_running_mapping_gets_each_record_of_concurrent_puts, 0, N_KINDS);
+    tcase_add_loop_test(tcase, test_the_callback_of_a_send_may_put_during_a_put, 0, N_KINDS);
     tcase_add_test(tcase, test_a_forwarded_event_survives_a_kill);
     tcase_add_loop_test(tcase, test_the_default_retention_spares_what_a_disabled_mapping_needs, 0, 2 * N_KINDS);
     tcase_add_test(tcase, test_the_records_of_a_removed_mapping_expire);
