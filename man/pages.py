@@ -501,7 +501,8 @@ def limits_page():
     page = ['.\\" Made by man/pages.py from lib/engine/base/limits.h', ".Dd " + DATE, ".Dt LAMBDAINVOKE-LIMITS 7", ".Os", ".Sh NAME",
             ".Nm lambdainvoke-limits", ".Nd settings and limits of an engine", ".Sh DESCRIPTION", "Read and change the settings with",
             ".Xr li_config_get 3", "and", ".Xr li_config_set 3 .",
-            *fill("At a limit, new work is rejected with an error, and accepted work is kept."),
+            *fill("At a limit, new work is rejected with an error, and accepted work is kept. The defaults below are those of an "
+                  "engine in memory. lambdainvoke-engine(3) has those of a stored engine, and lambdainvoke-jobs(3) those of a job queue."),
             ".Bl -tag -width Ds"]
     for _, name, standard, lowest, highest, text in rows:
         if name == "close.callbacks":  # only the C++ destructor sets it

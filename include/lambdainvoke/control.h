@@ -75,9 +75,10 @@ typedef int32_t (*li_failed_event_visitor)(void *user, const li_failed_event *ev
 
 /* List the events that have failed for good, newest first.
  *
- * The engine stores them only while the setting failed.events is above 0 (default: 0), and then also if a destination or a dead-letter queue
- * receives them. They stay in its store until they are redriven or discarded, so with SQLite or PostgreSQL they survive a restart. The oldest are
- * discarded, with a warning in the log, when there are up to a tenth more than failed.events or failed.bytes allow. If the store cannot be
+ * A durable queue or a job queue keeps them by default, and any other engine if the setting failed.events is above 0. They are kept also if a
+ * destination or a dead-letter queue receives them. They stay in the store until they are redriven or discarded, so with SQLite or PostgreSQL they
+ * survive a restart. In a durable queue or a job queue, they count toward limits.queued_events and limits.queued_bytes, at which sends fail.
+ * If you set failed.events or failed.bytes, the oldest are discarded with a warning when there are up to a tenth more. If the store cannot be
  * written, the event stays leased until it can; after a shutdown it runs again. An event is listed before it leaves the queue, so after a crash a
  * listed event may run once more. Cancelled and purged events have not failed, and durable executions have a list of their own (durable.h).
  *   name  a function's name without a qualifier; NULL: all functions
@@ -93,14 +94,14 @@ LI_API li_status li_event_discard(li_engine *engine, const li_id *id, li_error *
 
 /* Send a failed event again, as a new event with its own request ID, age and retries. An event can be redriven once.
  *
- * An event that li_event_each_failed lists leaves that list, and keeps its unique key. If another pending event has that key, nothing is queued,
- * and new_id is that event's ID. To redrive many events, use li_jobs_retry_all, which keeps their order and deletes none for a taken key.
+ * An event that li_event_each_failed lists leaves that list, and keeps its unique key. To redrive many events, use li_jobs_retry_all,
+ * which keeps their order.
  * Without failed.events, the engine keeps only the payloads of the newest failed events, in memory, up to the
  * setting outcomes.payload_bytes and for as long as it remembers their outcomes.
  *   new_id  out, may be NULL
  * Errors: LI_E_NOT_FOUND the event is unknown or forgotten, or the function is gone; LI_E_STATE the event waits, runs or has succeeded, or its
- *         payload is not kept (detail says which); those of li_invoke_event. Nothing has changed then. After an error of the store, the event may
- *         be both queued and listed; repeat the call.
+ *         payload is not kept (detail says which); LI_E_CONFLICT a pending event has its unique key; those of li_invoke_event. Nothing has
+ *         changed then. After an error of the store, the event may be both queued and listed; repeat the call.
  * Threads: any, also inside a handler. Spec: REL-3. */
 LI_API li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li_error *err);
 

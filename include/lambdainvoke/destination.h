@@ -5,13 +5,14 @@
  * arn:…:sqs:REGION:ACCOUNT:NAME of the engine's own region and account (a local queue, local_queue.h). After li_services_add, local topics
  * and event buses (services.h) need none either.
  *
- * A record has delivery.attempts attempts. The engine logs a warning when it discards one. By default, the event stays leased while its
- * record waits for a retry, and a shutdown waits for it too.
+ * A stored engine (li_engine_new) or a job queue never discards a record, whatever the error, except for a callback's LI_E_INVALID. The record
+ * waits in the queue until its destination exists and takes it, or until an operator discards it with `lambdainvoke jobs`. With delivery.queued
+ * at 0, its first delivery.attempts attempts come before that, from memory.
  *
- * An engine with a durable queue and a real clock has a job queue's three delivery.* settings, until you set any of them.
- * li_config_get does not show that. A new record for a destination that does not exist is still discarded, and a stored one waits for it.
+ * In other engines, a record has delivery.attempts attempts, and a warning reports it when it is discarded. By default, its event stays leased
+ * while it waits for a retry, and a shutdown waits for it too.
  *
- * With the setting delivery.queued, as in a job queue (jobs.h), a record whose first attempt fails is stored in the engine's queue. Its event
+ * With the setting delivery.queued, as in a stored engine, a record whose first attempt fails is stored in the engine's queue. Its event
  * then ends as succeeded or delivered, and frees its unique key. The same holds for dead letters and for the failure records of event source
  * mappings. A stored record is as durable as an event, and may arrive twice after a crash. It counts toward limits.queued_events,
  * limits.queued_bytes and li_metrics.queued_records, but not as an event. If the queue refuses the record, it waits in memory, and its event
@@ -19,7 +20,7 @@
  * At limits.deliveries, a function with such a refused record starts no more events until one of its refused records is sent, stored or discarded.
  * Events that it has already leased still run, so their records can exceed the limit. Other functions keep running.
  * A trigger's dead letter has no event, so it is discarded with a warning if the queue refuses it. A shutdown waits for its first attempt.
- * In a shared queue, any process that has the destination sends the record. If none has done so after an hour, that counts as a failed attempt. */
+ * In a shared queue, any process that has the destination sends the record. */
 #ifndef LAMBDAINVOKE_DESTINATION_H
 #define LAMBDAINVOKE_DESTINATION_H
 
@@ -68,8 +69,9 @@ typedef struct li_record {
 } li_record;
 
 /* Called once for each put that returned LI_OK, from any thread, perhaps before put returns. LI_OK: it took the record.
- * After a retryable status (li_status_is_retryable), the record is sent again later. With delivery.queued, it is also sent again after
- * LI_E_IO, LI_E_TIMEOUT, LI_E_UNKNOWN and LI_E_CLOSED, and if the destination is not registered. Any other status discards the record.
+ * A stored engine or a job queue sends the record again after any other status. Other engines do so after a retryable status
+ * (li_status_is_retryable), and with delivery.queued also after LI_E_IO, LI_E_TIMEOUT, LI_E_UNKNOWN and LI_E_CLOSED, and if the destination
+ * is not registered. They discard the record otherwise.
  * The engine logs one warning for each outage, besides those for discarded records, and shows it in li_engine_check_backends (REL-110). */
 typedef void (*li_destination_done)(void *user, li_status status);
 

@@ -19,14 +19,13 @@
 extern "C" {
 #endif
 
-/* Hashes that some event shapes carry (SQS's md5OfBody); filled by the api part or the embedder. Any thread. */
+/* Hashes that some event shapes carry (SQS's md5OfBody); any thread may call them. */
 typedef struct li_codec {
     size_t size;
     void (*md5)(const void *data, size_t len, uint8_t digest[16]); /* NULL: members that need it are left out */
 } li_codec;
 
-/* The library's own implementation of these hashes. Give it as li_engine_options.codec, so that SQS events have md5OfBody. It is never
- * freed. Threads: any. */
+/* The library's own implementation of these hashes, which an engine uses by default. It is never freed. Threads: any. */
 LI_API const li_codec *li_codec_builtin(void);
 
 typedef struct li_engine_options {
@@ -50,7 +49,22 @@ typedef struct li_engine_options {
       { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u, { NULL, NULL }, NULL }
 LI_API li_status li_engine_options_init(li_engine_options *options, size_t size);
 
-/* Make an engine. It does nothing by itself until it is started or driven.
+/* Create an engine. It does nothing by itself until it is started or driven.
+ *
+ * An engine with a durable queue and a real clock is a stored engine. It deletes work only on request, and refuses new work at a limit. So
+ * these settings of lambdainvoke-limits(7) differ from Lambda's. li_config_set can change them, for this process:
+ *
+ *     failed.events, failed.bytes  LI_UNLIMITED  failed events are kept, and count toward the limits of the queue
+ *     delivery.queued              1             a refused record waits in the queue until its destination takes it
+ *     delivery.wait_ms             5000          its first wait, which doubles up to one day
+ *     async.max_age_s              LI_UNLIMITED  no event expires
+ *     async.throttle_wake          2             an event starts as soon as its limit allows it
+ *     recursion.limit              0             an event may send its own successor
+ *     schedule.missed_once         1             a missed schedule runs once
+ *     poll.hold_timed_out          1             an event counts toward its limit until li_respond
+ *
+ * Its events also wait at a reserved concurrency of 0. A durable queue on a virtual clock only keeps failed events, and any other engine
+ * follows Lambda's rules. Failed events are in the store, so give a durable queue a durable store too.
  *   options  borrowed for the call (what it points to as said above); NULL: defaults
  *   engine   out: owned by the caller, li_engine_free
  * Errors: LI_E_NOMEM; LI_E_INVALID options (detail); LI_E_NOTSUP unknown members; what the queue's open returns.
@@ -217,6 +231,8 @@ LI_API li_status li_engine_check(li_engine *engine, li_error *err);
  * their timeouts or by another process. A shared queue's functions count only where they have a handler, and a virtual clock's never do.
  * A mapping fails the check if it has work and makes no progress, or lacks its on-failure destination.
  * In a stored engine or a job queue, so does a local queue of dead letters that has reached half of max_messages or limits.local_queue_bytes.
+ * With a durable queue, or in a job queue, it fails once failed events and waiting records fill half of limits.queued_events or
+ * limits.queued_bytes. To count the failed events, it may read the store.
  * Errors: LI_E_IO err->subject names the backend or the function, and err->text the method or the cause; LI_E_FORKED.
  * Threads: any. Spec: REL-110. */
 LI_API li_status li_engine_check_backends(li_engine *engine, li_error *err);

@@ -317,7 +317,7 @@ class engine
      * prune removes in a run that has not set it. */
     void limit(std::string_view name, int64_t at_once)
     {
-        if (at_once < 1) /* a reserved concurrency of 0 would make the events fail */
+        if (at_once < 1)
             throw error(LI_E_INVALID, "the limit must be at least 1, but is " + std::to_string(at_once) +
                                           "; to start no events, call pause");
         const int64_t reserved = at_once == unlimited ? LI_UNRESERVED : at_once;
@@ -683,7 +683,7 @@ class engine
             std::rethrow_exception(list.failure);
     }
 
-    /* Returns the same events with all their payloads, which can take up to failed.bytes of memory. */
+    /* Returns the same events with all their payloads, which can take up to limits.queued_bytes of memory. */
     std::vector<failed_event> failed(std::string_view name = {}) const
     {
         std::vector<failed_event> events;
@@ -691,8 +691,8 @@ class engine
         return events;
     }
 
-    /* Sends a failed event again, and returns the new event's ID. If a pending event has its unique key, this deletes the
-     * failed one and returns that event's ID; retry_all keeps it. */
+    /* Sends a failed event again, and returns the new event's ID. If a pending event has its unique key, this throws
+     * LI_E_CONFLICT, and the failed one stays. */
     li_id redrive(const li_id &id)
     {
         li_error detail = LI_ERROR_INIT;

@@ -104,7 +104,7 @@ LI_API li_status li_invoke_events(li_engine *engine, const li_event_request *req
 #define LI_UNLIMITED INT64_MAX /* for max_retries and max_age_s */
 
 /* An event invoke config: how the events of a function and qualifier are retried, and where their results go. -1 and {NULL, 0} mean "not set".
- * The defaults below are those of the settings async.*, which a job queue changes (jobs.h).
+ * The defaults below are those of the settings async.*, which a stored engine and a job queue change (engine.h, jobs.h).
  *
  * An event fails for good when it reaches either limit, so raise both for long retries. The Lambda API and templates accept only Lambda's
  * ranges, which are 0 to 2 retries and 60 to 21600 seconds. */

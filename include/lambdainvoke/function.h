@@ -180,7 +180,7 @@ LI_API li_status li_function_get_annotations(li_engine *engine, const char *name
                                              void (*told)(void *user, const char *json, size_t len), void *user, li_error *err);
 
 /* Set a function's reserved concurrency to n >= 0, or remove it with LI_UNRESERVED. li_engine_prune keeps it, so a program declares its
- * limit with li_function_set_option.
+ * limit with li_function_set_option. At 0, the events of a stored engine or a job queue wait, and those of other engines fail.
  *   name  name or unqualified ARN
  * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION qualified name, or the unreserved pool would fall under its minimum.
  * Threads: any. Spec: INV-302..304. */

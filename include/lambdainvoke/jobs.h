@@ -1,25 +1,16 @@
 /* jobs.h - open a job queue with one call, and see and repair its jobs. The guides job-queue.md and
  * running-a-queue.md teach it.
  *
- * A job queue is an ordinary engine whose defaults suit background jobs instead of imitating Lambda. A job is an event,
- * and a kind of job is a function. The call changes these settings of lambdainvoke-limits(7), and li_config_set can
- * change them again. They belong to the process and are not stored.
+ * A job is an event, and a kind of job is a function. A job queue has the rules of a stored engine (li_engine_new), also
+ * in memory and on a virtual clock. It adds a default timeout of an hour, and these settings of lambdainvoke-limits(7).
+ * li_config_set can change them again. They belong to the process and are not stored.
  *
- *     async.retries          24            25 attempts in about 10 days
- *     async.backoff_ms       5000          the first wait, which then doubles
- *     async.backoff_max_ms   86400000      up to one day
+ *     async.retries          24        25 attempts in about 10 days
+ *     async.backoff_ms       5000      the first wait, which then doubles
+ *     async.backoff_max_ms   86400000  up to one day
  *     async.jitter_percent   20
- *     async.max_age_s        LI_UNLIMITED  no job expires
- *     async.throttle_wake    2             a job starts as soon as its limit allows it
- *     delivery.queued        1             a record for a destination waits in the queue
- *     delivery.attempts      25            and has as many attempts as a job
- *     delivery.wait_ms       5000          the first wait, which doubles up to one day
- *     recursion.limit        0             a job may queue its own successor
- *     failed.events          1000000       failed jobs are stored, up to failed.bytes
- *     schedule.missed_once   1             a missed schedule runs once
- *     limits.timeout_max_ms  86400000      a timeout may be up to one day
- *     poll.registered_only   1             li_next skips functions that only others register
- *     poll.hold_timed_out    1             a job counts toward its limit until li_respond */
+ *     limits.timeout_max_ms  86400000  a timeout may be up to one day
+ *     poll.registered_only   1         li_next skips functions that only others register */
 #ifndef LAMBDAINVOKE_JOBS_H
 #define LAMBDAINVOKE_JOBS_H
 
@@ -47,7 +38,7 @@ LI_API li_status li_jobs_open(li_engine **engine, const li_part *part, const cha
                               const li_engine_options *options, li_error *err);
 
 /* Register the handler of a kind of job, with the timeout LI_JOBS_TIMEOUT_MS. Call it at each start. In a job queue,
- * li_function_add does the same. li_function_register takes more settings, but its default timeout is 3 seconds.
+ * li_function_add does the same, and li_function_add_with takes more settings.
  *   name  1 to 64 characters of a-z, A-Z, 0-9, - and _
  *   user  passed to the handler
  * Errors: those of li_function_register. Threads: any. */

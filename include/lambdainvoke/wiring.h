@@ -30,8 +30,7 @@ LI_API li_status li_function_add(li_engine *engine, const char *name, li_handler
 LI_API li_status li_function_add_records(li_engine *engine, const char *name, li_record_handler handler, void *user,
                                          li_error *err);
 
-/* Do the same with a spec, whose timeout is 3 seconds unless you set it, also in a job queue. A template's function takes
- * only its handler, init, fini, user and release. */
+/* Do the same with a spec. A template's function takes only its handler, init, fini, user and release. */
 LI_API li_status li_function_add_with(li_engine *engine, const li_function_spec *spec, li_error *err);
 
 /* Set an environment variable of a function's $LATEST, for li_invocation_get_variable. Do not change the function on

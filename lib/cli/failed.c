@@ -23,7 +23,7 @@ static void say_none(const char *function)
                 "No failed events of the function %s. Without --function, `list` shows those of all functions.\n",
                 function);
     else
-        fprintf(stderr, "No failed events. An engine stores them only if its setting failed.events is above 0.\n");
+        fprintf(stderr, "No failed events.\n");
 }
 
 /* ---- reading the export */
@@ -248,7 +248,7 @@ static int run(int argc, char **argv)
 
 const cli_command cli_failed = {
     command, "SUBCOMMAND URI [ID ...] [option ...]", "list, retry and discard the failed events in a database",
-    "Works on the events that have failed for good, which an engine stores if its setting failed.events is above 0.\n"
+    "Works on the events that have failed for good, which a durable queue keeps.\n"
     "URI is an SQLite file or postgresql://HOST/DATABASE.\n"
     "\n"
     "  list URI              print the ID, time, function, attempts and last error of each event, newest first\n"

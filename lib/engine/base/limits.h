@@ -19,9 +19,9 @@
     X(invoke_async_bytes, "limits.invoke_async_bytes", 262144, 1, INT32_MAX, "maximum payload of the deprecated InvokeAsync operation")   \
     X(client_context_bytes, "limits.client_context_bytes", 3583, 0, 1048576, "maximum size of the base64-encoded client context")         \
     X(queued_events, "limits.queued_events", 10000000, 1, INT64_MAX,                                                                      \
-      "maximum number of queued and running events; more fail with LI_E_FULL")                                                            \
+      "maximum number of queued and running events, with the failed ones of a durable queue or a job queue; more fail with LI_E_FULL")                                                            \
     X(queued_bytes, "limits.queued_bytes", INT64_C(4294967296), 1, INT64_MAX,                                                             \
-      "maximum total payload size of queued and running events; more fail with LI_E_FULL")                                                \
+      "maximum total payload size of the events that limits.queued_events counts; more fail with LI_E_FULL")                                                \
     X(destinations, "limits.destinations", 10000, 1, 10000000, "maximum number of registered destinations")                               \
     X(local_queues, "limits.local_queues", 10000, 1, 10000000, "maximum number of local queues, standard and FIFO together")              \
     X(local_queue_bytes, "limits.local_queue_bytes", 1073741824, 1, INT64_MAX,                                                            \
@@ -71,8 +71,9 @@
     X(idempotency_keys, "limits.idempotency_keys", 100000, 0, 10000000,                                                                   \
       "maximum number of remembered idempotency keys; more fail with LI_E_FULL")                                                          \
     X(throttle_wake, "async.throttle_wake", 0, 0, 2,                                                                                      \
-      "1: throttled events are also retried as soon as concurrency becomes available; 2: they wait for that without a backoff, as in a job queue") \
-    X(delivery_attempts, "delivery.attempts", 3, 1, 100, "maximum attempts to deliver a record to a destination")                         \
+      "1: throttled events are also retried as soon as concurrency becomes available; 2: they wait for that without a backoff") \
+    X(delivery_attempts, "delivery.attempts", 3, 1, 100, \
+      "maximum attempts to deliver a record to a destination; a stored engine or a job queue goes on after them")                         \
     X(delivery_wait_ms, "delivery.wait_ms", 1000, 0, 3600000,                                                                             \
       "delay before the second delivery attempt; it doubles with each further attempt")                                                   \
     X(destination_backlog, "limits.destination_backlog", 10000, 1, INT64_MAX,                                                             \
@@ -103,7 +104,7 @@
     X(idle_tenants, "env.idle_tenants", 100, 0, 1000000,                                                                                  \
       "maximum idle execution environments of a function version with tenant isolation; the least recently used are shut down")          \
     X(delivery_queued, "delivery.queued", 0, 0, 1,                                                                                        \
-      "1: a record that a destination cannot take waits in the queue for its next attempt, and its event ends; each wait between two attempts is at most a day; I/O errors and timeouts are retried too; with persistent storage and a real clock, records wait so for 25 attempts unless a delivery.* setting is given") \
+      "1: a record that a destination cannot take waits in the queue for its next attempt, and its event ends; each wait between two attempts is at most a day; I/O errors and timeouts are retried too") \
     X(poll_ahead, "poll.ahead", 0, 0, 1,                                                                                                  \
       "1: in poll mode, events and batches start before a caller takes them, so that a test sees Lambda's concurrency and throttles; LI_API_POLL sets it on a virtual clock") \
     X(mapping_stall_ms, "mapping.stall_ms", 60000, 1, INT32_MAX,                                                                          \

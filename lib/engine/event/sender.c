@@ -3,8 +3,8 @@
  * the fault plan and the health check treat their records alike. extend.h has the interface.
  *
  * A call makes one attempt. With delivery.queued, it then hands a refused record to the engine's queue. An engine that
- * keeps records also does so with any record that another engine would discard. The owner
- * starts any further attempt, because each has something else to keep meanwhile: a lease, a queue entry or a shard. */
+ * keeps records also does so with any record that another engine would discard. The owner starts any further attempt,
+ * because each has something else to keep meanwhile: a lease, a queue entry or a shard. */
 #include <stdio.h>
 
 #include "base/backoff.h"
