@@ -12,9 +12,16 @@
 
 enum { PARTITION_KEY_MAX = 256 };
 
-li_status lii_stream_put(li_local_stream *s, lii_stream_putting *put)
+static li_status check_put(const li_local_stream *s)
 {
     li_status status = lii_sends_check(lii_engine_serial(s->engine), "a record", NULL);
+
+    return status == LI_OK ? lii_engine_check_send(s->engine, s->table[0] != '\0', NULL) : status;
+}
+
+li_status lii_stream_put(li_local_stream *s, lii_stream_putting *put)
+{
+    li_status status = check_put(s);
 
     if (status != LI_OK)
         return status;
@@ -121,7 +128,7 @@ li_status lii_stream_submit(li_local_stream *s, li_slice key, li_slice data, li_
     li_status status = prepare_put(s, &record, &put);
 
     if (status == LI_OK)
-        status = lii_sends_check(lii_engine_serial(s->engine), "a record", NULL);
+        status = check_put(s);
     if (status != LI_OK)
         return status;
     pthread_mutex_lock(&s->lock);

@@ -574,6 +574,104 @@ START_TEST(test_rel_41_serve_limits_the_lines_about_losses_and_reports_what_is_l
 }
 END_TEST
 
+/* ---- sends during a shutdown */
+
+enum { EVENT, MESSAGE, RECORD, UPLOAD, N_KINDS };
+
+static li_local_stream *clicks;
+static li_status handler_results[N_KINDS];
+
+static li_status send_kind(int kind)
+{
+    if (kind == EVENT)
+        return li_invoke_event(engine, "work", LI_Z, "{}", LI_Z, NULL, NULL, NULL);
+    if (kind == MESSAGE)
+        return li_message_send(engine, "orders", "one book", NULL);
+    if (kind == RECORD)
+        return li_local_stream_put(clicks, "key", LI_Z, "x", 1, NULL);
+    return li_s3_upload(engine, "photos", "cat.jpg", 1, NULL);
+}
+
+static void add_sources(void)
+{
+    li_local_stream_options options = LI_LOCAL_STREAM_OPTIONS_INIT;
+
+    options.name = li_z("clicks");
+    ck_assert_int_eq(li_local_stream_new(engine, &options, &clicks, NULL), LI_OK);
+    ck_assert_int_eq(li_local_queue_add(engine, "orders", NULL, 0, NULL), LI_OK);
+    ck_assert_int_eq(li_function_on_upload(engine, "work", "photos", NULL), LI_OK);
+}
+
+static void send_during_shutdown(void)
+{
+    n_started++;
+    while (!is_released)
+        poll(NULL, 0, 1);
+    for (int kind = 0; kind < N_KINDS; kind++)
+        handler_results[kind] = send_kind(kind);
+}
+
+static int32_t send_late(li_invocation *invocation, void *environment, void *user)
+{
+    (void)invocation;
+    (void)environment;
+    (void)user;
+    send_during_shutdown();
+    return LI_DONE;
+}
+
+static void *poll_and_send_late(void *user)
+{
+    li_invocation *invocation = NULL;
+
+    while (li_next(engine, "late", LI_Z, 1000, &invocation) == LI_OK && !invocation)
+        continue;
+    send_during_shutdown();
+    li_respond(invocation, "null", 4);
+    return user;
+}
+
+static void *shut_down_on_thread(void *status)
+{
+    *(li_status *)status = li_engine_shutdown(engine, NEVER_MS, NULL, NULL);
+    return NULL;
+}
+
+START_TEST(test_rel_65_only_a_handler_can_send_into_memory_during_a_shutdown)
+{
+    int is_polled = _i;
+    li_status status = LI_E_UNKNOWN;
+    pthread_t stopper, poller;
+
+    add_sources();
+    if (is_polled)
+        ck_assert_int_eq(li_jobs_register_poll(engine, "late", 600000, NULL), LI_OK);
+    else
+        add("late", send_late, 600000);
+    ck_assert_int_eq(li_engine_start(engine, 2, NULL), LI_OK);
+    send_events("late", 1);
+    if (is_polled)
+        ck_assert_int_eq(pthread_create(&poller, NULL, poll_and_send_late, NULL), 0);
+    while (n_started == 0)
+        poll(NULL, 0, 1);
+    ck_assert_int_eq(pthread_create(&stopper, NULL, shut_down_on_thread, &status), 0);
+    while (!li_engine_is_stopping(engine))
+        poll(NULL, 0, 1);
+    for (int kind = 0; kind < N_KINDS; kind++)
+        ck_assert_int_eq(send_kind(kind), LI_E_CLOSED);
+    is_released = 1;
+    pthread_join(stopper, NULL);
+    if (is_polled)
+        pthread_join(poller, NULL);
+    ck_assert_int_eq(status, LI_OK);
+    ck_assert_int_eq(n_done, 2);
+    for (int kind = 0; kind < N_KINDS; kind++) {
+        ck_assert_int_eq(handler_results[kind], LI_OK);
+        ck_assert_int_eq(send_kind(kind), LI_E_CLOSED);
+    }
+}
+END_TEST
+
 Suite *suite_shutdown(void);
 
 Suite *suite_shutdown(void)
@@ -589,6 +687,7 @@ Suite *suite_shutdown(void)
     tcase_add_loop_test(c, test_rel_65_shutdown_names_a_pending_handler_and_a_later_one_completes, 0, 2);
     tcase_add_test(c, test_rel_65_a_timeout_names_each_function_once_and_reports_the_events_in_memory);
     tcase_add_loop_test(c, test_rel_65_an_engine_that_was_shut_down_refuses_events, 0, 2);
+    tcase_add_loop_test(c, test_rel_65_only_a_handler_can_send_into_memory_during_a_shutdown, 0, 2);
     tcase_add_test(c, test_both_calls_refuse_null_and_a_handler);
     tcase_add_loop_test(c, test_a_close_that_waits_for_five_seconds_names_the_handler, 0, 2);
     tcase_add_loop_test(c, test_rel_65_serve_ends_at_a_signal_on_any_thread_and_restores_the_actions, 0, 2);
