@@ -115,7 +115,7 @@ LI_API size_t li_trigger_each_at(li_engine *engine, const char *place, size_t pl
                                  void (*each)(void *user, const li_trigger_info *info), void *user);
 
 /* Report a source event. Each enabled trigger of the kind that matches it invokes its function. If the kind has LI_TRIGGER_ONE, only the
- * best match does. With a durable queue, and in a job queue, the call waits until the events for functions and local queues are stored, and
+ * best match does. With a durable queue, and in a job queue, the call waits until the events are in the engine's own storage, and
  * fails if one is refused. The other triggers may then have their events, so a second call can deliver duplicates. In other engines a refusal
  * is no error: it is retried as the service would retry it, and then counted in the trigger's failures. li_trigger_publish does not wait.
  *   occurrence  the source event, as a JSON object; lambdainvoke-triggers(7) lists its members. The kinds s3, events and sns also accept

@@ -257,7 +257,7 @@ static li_status forward_to_stream(const li_trigger *t, const lii_occurrence *o,
         message.group = lii_piece(key.data, key.len);
         if (key.data[0] == '"')          /* the original event has room for its own text */
             message.group = lii_piece(plain.data, lii_json_text(lii_json_root(key.data, key.len), plain.data, plain.len));
-        status = lii_forward(t->engine, &message, done, user);
+        status = lii_forward(t, &message, done, user);
     }
     lii_buf_fini(&plain);
     lii_buf_fini(&key);

@@ -445,7 +445,7 @@ static li_status send_to(li_trigger *t, const char *option, const lii_occurrence
     if (strcmp(option, "deadLetterArn") == 0)
         lii_dead_letter_forward(t, &record);
     else if (status == LI_OK)
-        status = lii_forward(t->engine, &record, done, user);
+        status = lii_forward(t, &record, done, user);
     lii_buf_fini(&bytes);
     return status;
 }

@@ -1,5 +1,8 @@
 /* forward.c - sends the event of a trigger to a queue, a topic, an event bus or a stream. The kinds of topics, rules,
- * schedules and buckets call it. A target is looked up like a destination, so it can be local or at an endpoint. */
+ * schedules and buckets call it. A target is looked up like a destination, so it can be local or at an endpoint.
+ *
+ * An engine that keeps work puts a message for an endpoint into its own queue, from which it is sent as a destination's
+ * record is. Retries from memory would lose it in a kill or a long outage. */
 #include "trigger/forward.h"
 
 #include <lambdainvoke/sources.h>
@@ -165,16 +168,45 @@ static li_status put(forwarding *f)
     return status;
 }
 
-li_status lii_forward(li_engine *engine, const li_record *message, lii_direct_done done, void *user)
+/* The label names the record's sender in the log. */
+static li_status enqueue(const li_trigger *t, forwarding *f)
 {
-    forwarding *f = forwarding_new(engine, message);
+    li_record record = f->record;
+
+    record.function_name = lii_slice(lii_trigger_label(t), LI_Z);
+    return lii_undelivered_add_new(f->engine, &record, forwarded, f);
+}
+
+int lii_forward_is_queued(const li_trigger *t, const char *target)
+{
+    lii_resolver resolve = lii_triggers_bare(t->engine)->resolve;
+    li_status status = LI_OK;
+    lii_target_entry *entry;
+    li_destination topic;
+    int is_external;
+
+    if (!lii_trigger_must_not_lose(t))
+        return 0;
+    if (resolve && lii_arn_is_of(target, strlen(target), "sns") && resolve(t->engine, target, &topic) == LI_OK)
+        return 0;
+    entry = lii_destination_find(t->engine, target, &status);
+    if (!entry)
+        return 0;
+    is_external = lii_destination_is_external(entry);
+    lii_destination_release(t->engine, entry);
+    return is_external;
+}
+
+li_status lii_forward(const li_trigger *t, const li_record *message, lii_direct_done done, void *user)
+{
+    forwarding *f = forwarding_new(t->engine, message);
     li_status status;
 
     if (!f)
         return LI_E_NOMEM;
     f->done = done;
     f->user = user;
-    status = put(f);
+    status = lii_forward_is_queued(t, f->record.target.ptr) ? enqueue(t, f) : put(f);
     if (status != LI_OK)
         forwarded(f, status);
     return LI_OK;
@@ -190,7 +222,7 @@ li_status lii_forward_event(li_trigger *t, const lii_occurrence *o, li_slice eve
 
     (void)out;
     message.group = lii_option_text(t, lii_target_is_of(t, "kinesis") ? "partitionKey" : "messageGroupId");
-    return lii_forward(t->engine, &message, done, user);
+    return lii_forward(t, &message, done, user);
 }
 
 li_status lii_fan_out(lii_occasion *occasion, li_trigger_answered done, void *user, uint64_t *n_matched, li_error *err)

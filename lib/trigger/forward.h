@@ -15,8 +15,9 @@ int lii_is_fifo_arn(li_slice arn);
 li_status lii_target_check(const li_trigger *t, const char *services, li_error *err);
 
 /* Send a message to its target. The record is copied. Only its target, body, attributes, trace, group and deduplication
- * ID are read. After LI_OK, done is called when the target has stored the message or refused it. */
-li_status lii_forward(li_engine *engine, const li_record *message, lii_direct_done done, void *user);
+ * ID are read. After LI_OK, done is called when the target or the engine's queue has stored the message or refused it. */
+li_status lii_forward(const li_trigger *t, const li_record *message, lii_direct_done done, void *user);
+int lii_forward_is_queued(const li_trigger *t, const char *target); /* its messages pass through the engine's queue */
 /* Copies those members of a message into memory of lii_message_size bytes. */
 size_t lii_message_size(const li_record *message);
 void lii_message_copy(li_record *copy, li_record_attribute *memory, const li_record *message);

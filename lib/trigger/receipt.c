@@ -103,12 +103,14 @@ li_status lii_receipt_end(lii_receipt *outer, li_status status, li_error *err)
 }
 
 /* A stream is local unless a destination has its ARN (forward.c). */
-static int sends_to_local_target(const li_trigger *t)
+static int is_stored_by_engine(const li_trigger *t)
 {
     li_slice target = lii_option_text(t, "targetArn");
     char arn[sizeof t->source_arn];
 
     snprintf(arn, sizeof arn, "%.*s", LII_TEXT(target));
+    if (target.len > 0 && lii_forward_is_queued(t, arn))
+        return 1;
     if (lii_target_is_of(t, "kinesis"))
         return lii_destination_is_missing(t->engine, arn);
     return lii_target_is_of(t, "sqs") && lii_destination_is_local_queue(t->engine, arn);
@@ -122,7 +124,7 @@ lii_receipt_share lii_receipt_join(const li_trigger *t)
     if (!r || r->engine != t->engine || t->type != LI_EVENT)
         return share;
     share.receipt = r;
-    share.is_awaited = !t->is_direct || sends_to_local_target(t);
+    share.is_awaited = !t->is_direct || is_stored_by_engine(t);
     pthread_mutex_lock(&r->lock);
     r->refs++;
     if (share.is_awaited)

@@ -2,8 +2,8 @@
  * The queue in memory of an engine that imitates Lambda is not awaited, and the service retries its refusals.
  *
  * Each delivery that the calling thread starts joins the receipt, also behind a topic or a bus that forwards the event.
- * Deliveries to functions, local queues and local streams are awaited. A remote target is not, because it may need this
- * thread to run the engine. */
+ * Deliveries to functions, local queues and local streams are awaited. So is the engine's queue, if it takes the message
+ * for a remote target. That target itself is not, because it may need this thread to run the engine. */
 #ifndef LII_TRIGGER_RECEIPT_H
 #define LII_TRIGGER_RECEIPT_H
 

@@ -324,7 +324,7 @@ static void warn_of_outage(record_lane *lane, const lii_sending *sending)
 
 typedef struct addition {
     record_lane *lane;
-    const lii_sending *sending;
+    const lii_sending *sending; /* NULL: its destination has not been asked */
     uint64_t due_ms;
     li_destination_done done;
     void *user;
@@ -337,31 +337,32 @@ static void added(void *user, li_status status)
     lii_free(&a.lane->engine->allocator, user);
     lii_outage_end_call(&a.lane->engine->outages.queue, LII_ASYNC_PUT);
     lii_queue_note_put(a.lane->engine, status);
-    if (status == LI_OK && a.sending->obstacle != LII_OBSTACLE_CLOSED)
+    if (status == LI_OK && a.sending)
         warn_of_outage(a.lane, a.sending);
     if (status == LI_OK || status == LI_E_UNKNOWN)
         arm(a.lane, a.due_ms);
     a.done(a.user, status);
 }
 
-static li_status put(li_engine *engine, addition *a)
+/* A record that has not been refused is due at once. */
+static li_status put(li_engine *engine, const lii_sending *sending, addition *a)
 {
-    const li_record *record = &a->sending->record;
+    const li_record *record = &sending->record;
     li_queue_event event = { .payload = record->body.ptr };
     lii_buf tail;
     li_status status;
 
     lii_buf_init(&tail, &engine->allocator);
     write_tail(record, &tail);
-    add_text(&tail, TAG_FIRST_ERROR, lii_slice(lii_sending_why(a->sending), LI_Z));
+    add_text(&tail, TAG_FIRST_ERROR, lii_slice(sending->status == LI_OK ? "" : lii_sending_why(sending), LI_Z));
     status = tail.status;
     lii_engine_new_id(engine, &event.header.id);
     event.header.accepted_ms = lii_engine_steady_ms(engine);
     event.header.due_ms = event.header.accepted_ms;
-    if (a->sending->obstacle != LII_OBSTACLE_CLOSED) /* otherwise the next start sends it at once */
-        event.header.due_ms += a->sending->wait_ms;
+    if (a->sending)
+        event.header.due_ms += sending->wait_ms;
     event.header.lane = a->lane->number;
-    event.header.system_failures = (uint16_t)a->sending->n_attempts;
+    event.header.system_failures = (uint16_t)sending->n_attempts;
     event.header.payload_len = (uint32_t)record->body.len;
     event.header.tail_len = (uint32_t)tail.len;
     event.tail = tail.data;
@@ -375,6 +376,7 @@ static li_status put(li_engine *engine, addition *a)
 li_status lii_undelivered_add(const lii_sending *sending, li_destination_done done, void *user)
 {
     li_engine *engine = sending->engine;
+    int was_refused = sending->status != LI_OK && sending->obstacle != LII_OBSTACLE_CLOSED;
     char name[sizeof LANE_PREFIX + 16];
     record_lane *lane;
     addition *a;
@@ -388,9 +390,9 @@ li_status lii_undelivered_add(const lii_sending *sending, li_destination_done do
     a = lii_alloc(&engine->allocator, sizeof *a);
     if (!a)
         return LI_E_NOMEM;
-    *a = (addition){ lane, sending, 0, done, user };
+    *a = (addition){ lane, was_refused ? sending : NULL, 0, done, user };
     lii_outage_begin_call(&engine->outages.queue, LII_ASYNC_PUT);
-    status = put(engine, a);
+    status = put(engine, sending, a);
     if (status != LI_OK) {
         lii_outage_end_call(&engine->outages.queue, LII_ASYNC_PUT);
         lii_free(&engine->allocator, a);
@@ -399,6 +401,13 @@ li_status lii_undelivered_add(const lii_sending *sending, li_destination_done do
     }
     lii_queue_changed(engine);
     return LI_OK;
+}
+
+li_status lii_undelivered_add_new(li_engine *engine, const li_record *record, li_destination_done done, void *user)
+{
+    const lii_sending sending = { .record = *record, .engine = engine };
+
+    return lii_undelivered_add(&sending, done, user);
 }
 
 /* ---- the end of an attempt */

@@ -88,6 +88,9 @@ void lii_send(lii_sending *sending);       /* makes one attempt, on this thread 
 void lii_send_again(lii_sending *sending); /* makes one after wait_ms, on a timer */
 const char *lii_sending_why(const lii_sending *sending); /* describes the last failure */
 int lii_sendings_are_too_many(li_engine *engine);        /* more than limits.deliveries */
+/* Puts a record into the engine's queue, which makes its first attempt too. The record is borrowed for the call. After LI_OK, done is
+ * called when the queue has stored or refused it. */
+li_status lii_undelivered_add_new(li_engine *engine, const li_record *record, li_destination_done done, void *user);
 int lii_undelivered_is_on(const li_engine *engine);      /* a refused record can wait in the engine's queue */
 
 #endif

@@ -370,6 +370,59 @@ START_TEST(test_the_sender_of_a_source_event_gets_its_refusal)
 }
 END_TEST
 
+#define REMOTE "arn:aws:sqs:eu-west-1:111111111111:orders"
+
+static li_status remote_status;
+static int n_received;
+
+static li_status put_remotely(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)
+{
+    (void)self;
+    (void)err;
+    if (remote_status == LI_OK && record->kind == LI_RECORD_MESSAGE && record->body.len > 0)
+        n_received++;
+    done(user, remote_status);
+    return LI_OK;
+}
+
+static void open_with_remote_target(li_status status)
+{
+    static const li_destination_ops ops = {
+        .size = sizeof ops, .version = 1, .caps = LI_DESTINATION_DURABLE, .name = "remote", .put = put_remotely
+    };
+    li_destination remote = { &ops, NULL };
+    li_trigger_spec rule = LI_TRIGGER_SPEC_INIT;
+
+    remote_status = status;
+    open_as(PLAIN);
+    MUST(li_services_add(rig.w.engine, &rig.err));
+    MUST(li_destination_add(rig.w.engine, REMOTE, LI_Z, &remote, &rig.err));
+    rule.id = li_z("orders");
+    rule.kind = li_z("events");
+    rule.options = li_z("{\"ruleName\":\"r\",\"pattern\":{\"source\":[\"shop\"]},\"targetArn\":\"" REMOTE "\"}");
+    MUST(li_trigger_put(rig.w.engine, &rule, NULL, &rig.err));
+}
+
+static void report_order(void)
+{
+    open_with_remote_target(LI_E_IO);
+    MUST(li_trigger_occur(rig.w.engine, "events", LI_Z, "{\"source\":\"shop\",\"detailType\":\"paid\",\"detail\":{}}", LI_Z,
+                          NULL, &rig.err));
+}
+
+START_TEST(test_an_event_for_a_remote_target_survives_a_kill_and_a_long_outage)
+{
+    in_killed_process(report_order);
+    open_with_remote_target(LI_E_DENIED);
+    for (int day = 0; day < 30; day++)
+        pass_time(DAY_MS);
+    remote_status = LI_OK;
+    pass_time(DAY_MS);
+    pass_time(DAY_MS);
+    ck_assert_int_eq(n_received, 1);
+}
+END_TEST
+
 /* ---- calls that look alike */
 
 START_TEST(test_an_unset_timeout_is_the_default_of_the_engine)
@@ -458,6 +511,7 @@ Suite *suite_sqlite_defaults(void)
     tcase_add_test(tcase, test_waiting_records_fail_the_check_at_half_a_limit);
     tcase_add_loop_test(tcase, test_a_source_event_survives_a_kill, 0, 3);
     tcase_add_loop_test(tcase, test_the_sender_of_a_source_event_gets_its_refusal, PLAIN, SERVER);
+    tcase_add_test(tcase, test_an_event_for_a_remote_target_survives_a_kill_and_a_long_outage);
     tcase_add_loop_test(tcase, test_an_unset_timeout_is_the_default_of_the_engine, PLAIN, SERVER);
     tcase_add_loop_test(tcase, test_retry_after_and_no_retry_fail_the_attempt_whatever_the_handler_returns, PLAIN,
                         SERVER);
