@@ -122,6 +122,7 @@ static inline void add_brief_function(li_engine *engine, const char *name)
 
     spec.name = li_z(name);
     spec.handler = note_run;
+    spec.timeout_ms = 3000;
     MUST(li_function_add_with(engine, &spec, &rig.err));
 }
 
