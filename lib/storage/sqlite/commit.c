@@ -366,6 +366,32 @@ static void note_log_locked(lii_sq *q)
         pthread_cond_signal(&q->work);
 }
 
+static int adds_data(const lii_sq_request *r)
+{
+    if (r->kind != LII_SQ_WRITE && r->kind != LII_SQ_SUBMIT)
+        return r->kind == LII_SQ_PUT;
+    for (size_t i = 0; i < r->n; i++)
+        if (!r->changes[i].is_removal)
+            return 1;
+    return 0;
+}
+
+/* Writes to a deleted file succeed, but no restart finds them. Outcomes and removals go on, so that waiting work can end.
+ * The check comes before the transaction, so that a refused request is not stored. */
+static void refuse_if_deleted(lii_sq *q, lii_sq_request *requests)
+{
+    lii_sq_request *r = requests;
+
+    while (r && !adds_data(r))
+        r = r->next;
+    if (!r || lii_sq_check_files(q, NULL) == LI_OK)
+        return;
+    for (; r; r = r->next)
+        if (adds_data(r))
+            r->status = LI_E_IO;
+}
+
+/* The caller has the turn. This ends it, and calls the callbacks of the requests that it has taken. */
 void lii_sq_commit(lii_sq *q)
 {
     lii_sq_request *requests, *r;
@@ -389,6 +415,7 @@ void lii_sq_commit(lii_sq *q)
                 r->status = LI_E_NOSPC;
                 lii_sq_refused(q, r->bytes);
             }
+        refuse_if_deleted(q, requests);
         rc = lii_sq_transaction(q, requests, &is_late);
         if (rc != SQLITE_OK)
             left = judge(q, requests, rc, is_late);

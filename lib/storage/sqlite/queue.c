@@ -244,6 +244,8 @@ static li_status ask_to_put(lii_sq *q, const li_queue_event *events, size_t n, c
     if (atomic_load_explicit(&q->is_broken, memory_order_relaxed))
         return lii_fail(err, LI_E_IO, LI_DETAIL_SQLITE_READ_ONLY, q->path, LI_Z,
                         "%s is read-only because a disk write failed; accepted events are safe. Close and reopen it", q->path);
+    if (atomic_load(&q->has_logged_deletion) && lii_sq_check_files(q, err) != LI_OK) /* a commit cannot give the reason */
+        return LI_E_IO;
     for (i = 0; i < n; i++)
         if ((uint64_t)events[i].header.payload_len + events[i].header.tail_len > MAX_BYTES)
             return lii_fail(err, LI_E_TOO_LARGE, LI_DETAIL_EVENT_SIZE, NULL, 0, "an event stored in SQLite must have at most %d bytes",

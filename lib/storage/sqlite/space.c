@@ -230,8 +230,8 @@ static int has_left_path(int fd, const char *path)
 /* Writes to a deleted file succeed. SQLite's name of the file is absolute, so it survives a chdir. */
 li_status lii_sq_check_files(lii_sq *q, li_error *err)
 {
-    static const char text[] = "the queue's file or its log has been deleted or replaced: a restart will lose its events, so "
-                               "stop sending, and let the waiting ones run";
+    static const char text[] = "the queue's file or its log has been deleted or replaced: new events are rejected. "
+                               "A restart will lose the waiting ones, so let them run first";
     const char *file = q->db.writer ? sqlite3_db_filename(q->db.writer, "main") : NULL;
     char log[4096 + sizeof "-wal"];
 

@@ -256,6 +256,8 @@ static li_status store_write(void *self, const li_store_change *changes, size_t 
     status = lii_sq_write_and_wait(q, r);
     if (status == LI_OK)
         return LI_OK;
+    if (status == LI_E_IO && lii_sq_check_files(q, err) != LI_OK)
+        return status;
     return lii_fail(err, status, status == LI_E_NOSPC ? LI_DETAIL_SQLITE_FULL : LI_DETAIL_SQLITE_FILE, q->path, LI_Z,
                     "%s: cannot write to the store: %s", q->path, li_strerror(status));
 }

@@ -419,6 +419,33 @@ START_TEST(test_rel_25_a_deleted_or_replaced_file_fails_the_storage_check_and_it
 }
 END_TEST
 
+START_TEST(test_rel_25_a_deleted_or_replaced_file_refuses_new_work)
+{
+    li_local_stream_options options = LI_LOCAL_STREAM_OPTIONS_INIT;
+    const char *suffix = _i % 2 ? "-wal" : "";
+    li_local_stream *stream;
+
+    options.name = li_z("clicks");
+    MUST(li_local_stream_new(jobs, &options, &stream, &rig.err));
+    MUST(li_local_queue_add(jobs, "orders", NULL, 0, &rig.err));
+    MUST(li_function_on_queue(jobs, "mail", "orders", NULL, &rig.err));
+    MUST(li_message_send(jobs, "orders", "before", &rig.err));
+    send_jobs("mail", 1);
+    ck_assert_int_eq(unlink(file_of(0, suffix)), 0);
+    if (_i >= 2)
+        fclose(fopen(file_of(0, suffix), "w"));
+    for (int i = 0; i < 2; i++)
+        ck_assert_int_eq(li_invoke_event(jobs, "mail", LI_Z, "{}", LI_Z, NULL, NULL, &rig.err), LI_E_IO);
+    ck_assert_int_eq(rig.err.detail, LI_DETAIL_SQLITE_DELETED);
+    ck_assert_int_eq(li_message_send(jobs, "orders", "after", &rig.err), LI_E_IO);
+    ck_assert_int_eq(li_local_stream_put(stream, "key", LI_Z, "1", LI_Z, NULL), LI_E_IO);
+    ck_assert_int_eq(li_function_pause(jobs, "mail", LI_Z, &rig.err), LI_E_IO);
+    await_runs(2);
+    pass_time(DAY_MS);
+    await_runs(2);
+}
+END_TEST
+
 START_TEST(test_rel_65_a_shutdown_runs_the_due_jobs_of_a_deleted_file_and_counts_the_others)
 {
     li_invoke_options later = LI_INVOKE_OPTIONS_INIT;
@@ -458,6 +485,7 @@ Suite *suite_sqlite_stalls(void)
     tcase_add_test(c, test_rel_110_workers_that_are_blocked_outside_a_handler_explain_no_wait);
     tcase_add_test(c, test_a_metric_has_the_age_of_the_oldest_due_job);
     tcase_add_loop_test(c, test_rel_25_a_deleted_or_replaced_file_fails_the_storage_check_and_its_jobs_still_run, 0, 4);
+    tcase_add_loop_test(c, test_rel_25_a_deleted_or_replaced_file_refuses_new_work, 0, 4);
     tcase_add_test(c, test_rel_65_a_shutdown_runs_the_due_jobs_of_a_deleted_file_and_counts_the_others);
     suite_add_tcase(suite, c);
     return suite;
