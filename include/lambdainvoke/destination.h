@@ -140,6 +140,7 @@ LI_API li_status li_destination_callback_new(li_record_callback callback, void *
  * aws/lambda/async/FUNCTION/YYYY/MM/DD/YYYY-MM-DDTHH.MM.SS-UUID.
  * The file is written beside its place, flushed, moved there, and its directory flushed: a record that was taken is whole and
  * stays (LI_DESTINATION_DURABLE). A try that failed leaves no file at the key, or a whole one; the next try writes it again.
+ * New files have mode 0600, and new directories 0700.
  *   path  copied; the directory exists
  *   io    ops are copied; self is the destination's from now on if ops->free is given (also on failure); NULL: the system's
  * Errors: LI_E_NOT_FOUND no such directory; LI_E_NOMEM; LI_E_INVALID, LI_E_NOTSUP io. A put: LI_E_NOSPC the disk is full, LI_E_FULL

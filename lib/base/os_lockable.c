@@ -212,7 +212,7 @@ static int open_new_locked(lii_os_lockable *file, const char *path, int flags, c
 
     fill_standard_descriptors();
     do
-        file->fd = open(path, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0644);
+        file->fd = open(path, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
     while (file->fd < 0 && errno == EINTR);
     if (file->fd < 0)
         return -errno;

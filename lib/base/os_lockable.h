@@ -25,8 +25,8 @@ enum { LII_OS_UNLOCKED, LII_OS_SHARED, LII_OS_EXCLUSIVE };
 
 typedef struct lii_os_lockable lii_os_lockable;
 
-/* flags is O_RDONLY or O_RDWR, optionally with O_CREAT. A symbolic link is not followed. An empty file gets the
- * permissions of `like`, and also its owner if this process is root; `like` may be NULL. */
+/* flags is O_RDONLY or O_RDWR, optionally with O_CREAT. A symbolic link is not followed. A new file has mode 0600. An
+ * empty one gets the permissions of `like`, and also its owner if this process is root; `like` may be NULL. */
 int lii_os_lockable_open(const char *path, int flags, const lii_os_lockable *like, lii_os_lockable **out);
 
 /* Releases the file's locks and mappings. While anybody else has a lock on the file, the descriptor stays open. The

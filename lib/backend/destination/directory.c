@@ -22,7 +22,7 @@ typedef struct directory {
     char root[];
 } directory;
 
-/* Make the directories of path below its first `from` bytes, and flush each into the one that it is in. */
+/* Creates the missing directories of path after its first `from` bytes, and syncs the parent of each. They are private. */
 static int make_directories(const lii_io *io, char *path, size_t from)
 {
     char *slash;
@@ -30,7 +30,7 @@ static int make_directories(const lii_io *io, char *path, size_t from)
 
     for (slash = strchr(path + from + 1, '/'); slash && got == 0; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
-        got = lii_io_make_directory(io, path, 0777);
+        got = lii_io_make_directory(io, path, 0700);
         if (got == 0 || got == -EEXIST)
             got = lii_io_sync_parent(io, path);
         *slash = '/';
@@ -58,19 +58,19 @@ static int key_of(const char *root, const li_record *record, char *out)
     return n > 0 && n < PATH_SIZE - 8 ? 0 : -1;
 }
 
-/* The directories are there but for the first record of a day. */
+/* Creates the private temporary file of a record. Only the first record of a day has to create directories. */
 static int open_beside(directory *d, char *path, const char *beside)
 {
     int file = -ENOENT, got;
 
     if (!atomic_load(&d->is_unsure))
-        file = lii_io_open(&d->io, beside, O_WRONLY | O_CREAT | O_TRUNC, 0666);
+        file = lii_io_open(&d->io, beside, O_WRONLY | O_CREAT | O_TRUNC, 0600);
     if (file != -ENOENT)
         return file;
     got = make_directories(&d->io, path, d->root_len);
     if (got < 0)
         atomic_store(&d->is_unsure, 1);
-    return got < 0 ? got : lii_io_open(&d->io, beside, O_WRONLY | O_CREAT | O_TRUNC, 0666);
+    return got < 0 ? got : lii_io_open(&d->io, beside, O_WRONLY | O_CREAT | O_TRUNC, 0600);
 }
 
 static li_status write_record(directory *d, const li_record *record)

@@ -15,6 +15,17 @@ static const li_slice record_table = { "template", 8 };
 
 /* ---- template.json */
 
+/* The file holds environment variables, and the user may have created --data with a wider mode. */
+static FILE *create_private_file(const char *path)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
+
+    if (fd >= 0 && !file)
+        close(fd);
+    return file;
+}
+
 li_status record_write_file(const server_options *o, const char *name, li_slice text, li_error *err)
 {
     char path[PATH_MAX], temporary[PATH_MAX + 10];
@@ -23,7 +34,7 @@ li_status record_write_file(const server_options *o, const char *name, li_slice 
 
     snprintf(path, sizeof path, "%s/%s", o->data, name);
     snprintf(temporary, sizeof temporary, "%s.part", path);
-    file = fopen(temporary, "we");
+    file = create_private_file(temporary);
     is_saved = file && fwrite(text.ptr, 1, text.len, file) == text.len && fflush(file) == 0;
     if (is_saved && fsync(fileno(file)) != 0)
         is_saved = 0;

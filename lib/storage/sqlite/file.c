@@ -195,18 +195,27 @@ static li_status migrate(lii_sq *q, sqlite3 *db, li_error *err)
     return status;
 }
 
-/* A new file is made under another name and moved into place when it is whole: a crash in between leaves nothing that would be
- * taken for somebody else's file. */
+static li_status cannot_create(const lii_sq *q, int why, li_error *err)
+{
+    return lii_fail(err, lii_io_status(why), LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s: creating it: %s", q->path, strerror(-why));
+}
+
+/* A new file is built under another name and renamed when it is complete, so a crash leaves no half of a queue. It is created
+ * here and not by SQLite, which would let every user read it. If it replaces an empty file, it gets that file's mode. */
 static li_status make_file(lii_sq *q, const char *vfs, const lii_sq_outside *before, li_error *err)
 {
     char *fresh = q->side, pragma[140];
     sqlite3 *db = NULL;
     li_status status = LI_OK;
-    int got = 0;
+    int got = 0, fd;
 
     strcpy(fresh + strlen(q->path), "-new");
     lii_io_unlink(&q->io, fresh);
-    if (sqlite3_open_v2(fresh, &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, vfs) != SQLITE_OK)
+    fd = lii_os_open(fresh, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return cannot_create(q, fd, err);
+    lii_os_close(fd);
+    if (sqlite3_open_v2(fresh, &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, vfs) != SQLITE_OK)
         status = db ? lii_sq_error(q, db, "creating it", err) : LI_E_NOMEM;
     snprintf(pragma, sizeof pragma, "PRAGMA page_size = %u; PRAGMA synchronous = FULL; " LII_SQ_FULL_FSYNC, q->options.page_bytes);
     if (status == LI_OK && (sqlite3_extended_result_codes(db, 1) != SQLITE_OK || lii_sq_run(db, pragma) != LI_OK))
@@ -223,7 +232,7 @@ static li_status make_file(lii_sq *q, const char *vfs, const lii_sq_outside *bef
     if (status == LI_OK && got == 0)
         got = lii_io_sync_parent(&q->io, q->path);
     if (got < 0)
-        status = lii_fail(err, lii_io_status(got), LI_DETAIL_SQLITE_FILE, q->path, LI_Z, "%s: creating it: %s", q->path, strerror(-got));
+        status = cannot_create(q, got, err);
     if (status != LI_OK)
         lii_io_unlink(&q->io, fresh);
     return status;
@@ -439,6 +448,7 @@ li_status lii_sq_file_open(lii_sq *q, const char *vfs, int through_io, li_error 
     if (status != LI_OK)
         return status;
     lii_sq_lock_sign(q);
+    lii_sq_lock_follow_mode(q);
     return prepare(q, err);
 }
 

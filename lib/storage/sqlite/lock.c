@@ -215,6 +215,22 @@ li_status lii_sq_lock(lii_sq *q, li_error *err)
     return LI_OK;
 }
 
+/* Users who may only read the database get no access, because a read lock would keep its writers out. Only the owner of
+ * FILE-lock can change its mode, so an error is ignored. */
+void lii_sq_lock_follow_mode(lii_sq *q)
+{
+    lii_os_info database, lock;
+    unsigned writers, mode;
+
+    if (lii_os_fstat(q->file_fd, &database) != 0 || lii_os_fstat(q->lock_fd, &lock) != 0)
+        return;
+    writers = database.mode & 0022;
+    mode = 0600 | writers | writers << 1;
+    strcpy(q->side + strlen(q->path), "-lock");
+    if (mode != lock.mode)
+        lii_os_chmod(q->side, mode);
+}
+
 /* After an opening that failed: FILE-lock was not there before, and is not needed. */
 void lii_sq_lock_forget(lii_sq *q)
 {

@@ -426,6 +426,7 @@ void lii_sq_unlock(lii_sq *q);
 int lii_sq_lock_is_ahead(const lii_sq *q);       /* FILE-lock has seen a start that the database lacks */
 int lii_sq_lock_is_signed(const lii_sq *q);   /* by another opening: there was a file */
 void lii_sq_lock_sign(lii_sq *q);
+void lii_sq_lock_follow_mode(lii_sq *q); /* lets those who may write the open database use FILE-lock */
 void lii_sq_lock_forget(lii_sq *q);           /* with the lock: FILE-lock goes if this opening has made it */
 int lii_sq_marks_are_ours(const lii_sq *q);   /* of the opening before this one */
 void lii_sq_marks_begin(lii_sq *q);           /* cleared, for this opening */
