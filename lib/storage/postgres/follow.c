@@ -119,7 +119,7 @@ li_status lii_pg_guard_write(lii_pg *q, const li_store_change *changes, size_t n
     is_holder = n > 0 && q->following.is_holding && pthread_equal(q->following.holder, pthread_self());
     is_checked = is_holder ||
                  (has_followed && (q->following.is_active || changes[0].reserved == LII_ROWS_ARE_UNCHANGED));
-    if (is_checked || (has_followed && q->sharing))
+    if (is_checked || has_followed)
         *guard = (lii_pg_guard){ q->following.applied, q->following.writer, is_holder ? q->owner : 0, !is_checked };
     pthread_mutex_unlock(&q->following.lock);
     return status;

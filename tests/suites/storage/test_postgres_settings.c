@@ -80,6 +80,23 @@ START_TEST(test_an_engine_whose_lock_has_expired_cannot_write)
 }
 END_TEST
 
+START_TEST(test_an_engine_on_a_virtual_clock_knows_its_own_writes)
+{
+    li_clock_virtual_options clock = LI_CLOCK_VIRTUAL_OPTIONS_INIT;
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    const char *uri = pg_uri(&server, "&schema=virtual");
+    li_error err = LI_ERROR_INIT;
+    li_engine *engine;
+
+    ck_assert_int_eq(li_clock_virtual_new(NULL, &clock, &options.clock), LI_OK);
+    ck_assert_int_eq(li_jobs_open(&engine, li_part_postgres(), uri, NULL, &options, NULL), LI_OK);
+    ck_assert_int_eq(li_function_add(engine, "task", echo, NULL, NULL), LI_OK);
+    ck_assert_msg(li_function_set_variable(engine, "task", "CARRIER", "road", &err) == LI_OK, "%s", err.text);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+    ck_assert_int_eq(li_clock_free(options.clock), LI_OK);
+}
+END_TEST
+
 static li_status note_row(void *text, const li_store_change *row)
 {
     sprintf((char *)text + strlen(text), "%c%.*s", row->is_removal ? '-' : '+', (int)row->key.len, row->key.ptr);
@@ -170,6 +187,7 @@ Suite *suite_postgres_settings(void)
     tcase_set_timeout(tcase, 50);
     tcase_add_test(tcase, test_a_write_does_not_overwrite_a_change_that_the_engine_has_not_seen);
     tcase_add_test(tcase, test_an_engine_whose_lock_has_expired_cannot_write);
+    tcase_add_test(tcase, test_an_engine_on_a_virtual_clock_knows_its_own_writes);
     tcase_add_test(tcase, test_a_watch_gets_the_rows_of_others_also_after_the_log_has_forgotten_them);
     tcase_add_test(tcase, test_an_event_for_an_alias_that_is_not_known_yet_spends_no_retry);
     suite_add_tcase(suite, tcase);
