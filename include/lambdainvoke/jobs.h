@@ -184,15 +184,16 @@ typedef struct li_retried_job {
     li_id id;
     li_id new_id;          /* of the job that was queued; all zeros after an error */
     const li_error *error; /* why the job stays among the failed jobs; NULL: it has left them */
-    int32_t is_replaced;   /* 1: it was deleted, because new_id is a newer job with its unique key */
+    int32_t is_replaced;   /* always 0 */
     uint32_t reserved;
 } li_retried_job;
 
 typedef void (*li_retried_job_visitor)(void *user, const li_retried_job *job);
 
 /* Queue all failed jobs again, as li_event_redrive does, in the order of their first sends and 100 at a time. Of the
- * failed jobs with one unique key, only the newest is queued, and the others are deleted after that. A job that cannot
- * be queued stays, with the older ones of its key, and the call goes on. A job that fails again is not retried twice.
+ * failed jobs with one unique key, only the newest is queued. The others stay, and are reported with LI_E_CONFLICT.
+ * Discard them if they are outdated, because the next call queues the newest of them. A job that cannot be queued
+ * stays too, and the call goes on. A job that fails again is not retried twice.
  *   name  a function's name without a qualifier; NULL: all functions
  *   each  gets the result of each job
  * Errors: those of li_jobs_count, li_jobs_list and the store. The jobs of the last batch may then be both queued and

@@ -196,7 +196,7 @@ struct job_counts {
 struct retried_job {
     li_id id;
     li_id new_id;
-    bool is_replaced;
+    bool is_replaced;             /* always false */
     std::optional<error> failure; /* why it stays among the failed jobs */
 };
 

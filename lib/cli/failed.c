@@ -254,7 +254,7 @@ const cli_command cli_failed = {
     "  list URI              print the ID, time, function, attempts and last error of each event, newest first\n"
     "  payload URI ID        print an event's payload\n"
     "  retry URI ID ...      queue the events again, oldest first, each with a new ID and new retries; of those\n"
-    "                        with one unique key, the newest is queued and the others are deleted\n"
+    "                        with one unique key, the newest is queued and the others stay failed\n"
     "  discard URI ID ...    delete the events\n"
     "\n"
     "  --all                 retry, discard: all failed events, instead of IDs\n"

@@ -292,7 +292,7 @@ const cli_command cli_jobs = {
     "  run-now ID ...        make waiting jobs due now, ahead of the others of their function\n"
     "  cancel ID ...         remove waiting jobs, or ask running ones to stop\n"
     "  retry ID ...          queue failed jobs again, oldest first, each with a new ID and new retries; of those\n"
-    "                        with one unique key, the newest is queued and the others are deleted\n"
+    "                        with one unique key, the newest is queued and the others stay failed\n"
     "  discard ID ...        delete failed jobs\n"
     "  outbox                print one page of the outbox's rows that have errors\n"
     "  quarantine            print the jobs that were set aside as damaged, and which of them are intact\n"

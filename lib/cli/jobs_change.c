@@ -170,6 +170,7 @@ typedef struct retry_report {
     int status;
 } retry_report;
 
+/* The member `duplicate` is always false. It stays for the scripts that read it. */
 static void print_retry(void *user, const li_retried_job *job)
 {
     retry_report *report = user;
@@ -183,9 +184,7 @@ static void print_retry(void *user, const li_retried_job *job)
     if (job->error)
         report->status = report_error(report->client, "retry", id, *job->error);
     else if (report->change->is_json)
-        printf("{\"id\":\"%s\",\"new_id\":\"%s\",\"duplicate\":%s}\n", id, new_id, job->is_replaced ? "true" : "false");
-    else if (job->is_replaced)
-        printf("%s discarded, because the newer job %s has its unique key\n", id, new_id);
+        printf("{\"id\":\"%s\",\"new_id\":\"%s\",\"duplicate\":false}\n", id, new_id);
     else
         printf("%s queued again as %s\n", id, new_id);
     fflush(stdout);

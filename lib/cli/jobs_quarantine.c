@@ -1,7 +1,7 @@
 /* jobs_quarantine.c - the subcommands `quarantine` and `restore` of `lambdainvoke jobs`.
  *
- * The queue moves restored jobs to the failed ones, page by page. They are then retried together, so that the newest
- * job of each key wins. */
+ * The queue moves restored jobs to the failed ones, page by page. They are then retried together, so that only the
+ * newest job of each key is queued. */
 #include <string.h>
 
 #include "base/format/failed.h"

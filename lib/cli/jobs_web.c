@@ -106,8 +106,6 @@ static void write_retried(void *out, const li_retried_job *job)
     li_id_format(&job->id, id);
     lii_json_open(out, '{');
     lii_json_member_string(out, "id", id, LI_Z);
-    lii_json_key(out, "duplicate");
-    lii_json_bool(out, job->is_replaced);
     if (job->error)
         lii_json_member_string(out, "reason", job->error->text, LI_Z);
     lii_json_close(out, '}');

@@ -14,8 +14,6 @@
  *     cancel                    id                              id, was_running
  *     retry                     id                              id, new_id
  *     retry-batch               ids                             results, each with new_id or error
- *     queue-batch               ids                             the same, but the jobs also stay among the failed
- *     discard-batch             ids
  *     quarantine                cursor? ids?                    rows, cursor
  *     restore                   cursor? ids?                    the same; the intact jobs are now among the failed
  *     pause, resume             function                        function, paused
@@ -430,7 +428,7 @@ static li_status control_cancel(control_request *r)
 static li_status control_retry(control_request *r)
 {
     lii_redrive job = { .id = r->id };
-    li_status status = lii_failed_redrive_batch(r->engine, &job, 1, 0, &r->err);
+    li_status status = lii_failed_redrive_batch(r->engine, &job, 1, &r->err);
 
     put_control_id(r, "id", &r->id);
     put_control_id(r, "new_id", &job.new_id);
@@ -450,7 +448,7 @@ static li_status control_retry_batch(control_request *r)
         return lii_no_memory(&r->err, "a batch of jobs");
     for (size_t i = 0; i < r->n_ids; i++)
         events[i].id = r->ids[i];
-    status = lii_failed_redrive_batch(r->engine, events, r->n_ids, strcmp(r->op, "queue-batch") == 0, &r->err);
+    status = lii_failed_redrive_batch(r->engine, events, r->n_ids, &r->err);
     lii_json_key(&r->out, "results");
     lii_json_open(&r->out, '[');
     for (size_t i = 0; i < r->n_ids; i++) {
@@ -466,9 +464,13 @@ static li_status control_retry_batch(control_request *r)
     return status;
 }
 
-static li_status control_discard_batch(control_request *r)
+/* The command of releases 0.7 to 0.9 sends this before it deletes the older failed jobs of a key. */
+static li_status control_queue_batch(control_request *r)
 {
-    return lii_failed_remove(r->engine, r->ids, r->n_ids, &r->err);
+    return lii_error(&r->err, LI_E_NOTSUP, LI_DETAIL_NONE, r->op,
+                     "this command would delete the older failed jobs of a unique key; upgrade it to %s, or retry "
+                     "one job at a time",
+                     li_version());
 }
 
 static li_status control_discard(control_request *r)
@@ -653,8 +655,7 @@ static li_status run_control_request(control_request *r)
         { "pause", control_pause, WRITES },
         { "resume", control_resume, WRITES },
         { "retry-batch", control_retry_batch, WRITES },
-        { "queue-batch", control_retry_batch, WRITES },
-        { "discard-batch", control_discard_batch, WRITES },
+        { "queue-batch", control_queue_batch, 0 },
         { "quarantine", control_quarantine, 0 },
         { "restore", control_quarantine, WRITES },
     };

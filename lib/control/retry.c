@@ -3,8 +3,7 @@
  * process than the queue, and no request holds up a program for long.
  *
  * All jobs are collected first, so the workers' timing decides nothing, and a job that fails again is not retried twice.
- * The older jobs of a key are deleted only after its newest is queued. That one leaves the failed jobs last, so that a
- * run after an interruption cannot mistake an older payload for the newest. */
+ * The older jobs of a key stay among the failed jobs, because only the operator knows whether they are outdated. */
 #include <stdlib.h>
 
 #include <lambdainvoke/lambdainvoke.h>
@@ -37,8 +36,6 @@ struct lii_retry_run {
     size_t n_batch;
     const retry_job *batch[LII_FAILED_BATCH];
     lii_redrive results[LII_FAILED_BATCH];
-    size_t n_removals;
-    li_id removals[LII_FAILED_BATCH];
 };
 
 /* ---- requests and responses */
@@ -117,12 +114,12 @@ static void put_retry_id(lii_retry_run *run, const li_id *id)
     lii_json_string(&run->out, text, LI_Z);
 }
 
-static void put_retry_ids(lii_retry_run *run, const li_id *ids, size_t n)
+static void put_retry_batch(lii_retry_run *run)
 {
     lii_json_key(&run->out, "ids");
     lii_json_open(&run->out, '[');
-    for (size_t i = 0; i < n; i++)
-        put_retry_id(run, &ids[i]);
+    for (size_t i = 0; i < run->n_batch; i++)
+        put_retry_id(run, &run->batch[i]->id);
     lii_json_close(&run->out, ']');
 }
 
@@ -313,23 +310,17 @@ void li_private_retry_free(lii_retry_run *run)
 
 /* ---- a batch */
 
-/* Returns whether one of its jobs has older ones. */
-static int choose_retry_batch(lii_retry_run *run)
+static void choose_retry_batch(lii_retry_run *run)
 {
     const retry_job *jobs = (const retry_job *)(void *)run->jobs.data;
     size_t n_jobs = run->jobs.len / sizeof *jobs;
-    int has_older = 0;
 
     for (run->n_batch = 0; run->n_batch < LII_FAILED_BATCH && run->next < n_jobs; run->next++) {
         const retry_job *job = &jobs[run->next];
 
-        if (job->has_newer)
-            continue;
-        run->batch[run->n_batch++] = job;
-        if (job->older)
-            has_older = 1;
+        if (!job->has_newer)
+            run->batch[run->n_batch++] = job;
     }
-    return has_older;
 }
 
 static void read_retry_result(lii_json_value response, lii_redrive *result)
@@ -339,18 +330,15 @@ static void read_retry_result(lii_json_value response, lii_redrive *result)
     read_retry_error(response, &result->error);
 }
 
-static li_status queue_retry_batch(lii_retry_run *run, int keeps, li_error *err)
+static li_status queue_retry_batch(lii_retry_run *run, li_error *err)
 {
-    li_id ids[LII_FAILED_BATCH];
     lii_json_value results;
     lii_json_value result;
     li_status status;
     size_t at = 0;
 
-    for (size_t i = 0; i < run->n_batch; i++)
-        ids[i] = run->batch[i]->id;
-    begin_retry_request(run, keeps ? "queue-batch" : "retry-batch");
-    put_retry_ids(run, ids, run->n_batch);
+    begin_retry_request(run, "retry-batch");
+    put_retry_batch(run);
     status = ask_for_retry(run, &results, err);
     if (status != LI_OK)
         return status;
@@ -363,39 +351,7 @@ static li_status queue_retry_batch(lii_retry_run *run, int keeps, li_error *err)
     return LI_OK;
 }
 
-static li_status flush_retry_removals(lii_retry_run *run, li_error *err)
-{
-    lii_json_value response;
-
-    if (run->n_removals == 0)
-        return LI_OK;
-    begin_retry_request(run, "discard-batch");
-    put_retry_ids(run, run->removals, run->n_removals);
-    run->n_removals = 0;
-    return ask_for_retry(run, &response, err);
-}
-
-static li_status remove_retried_job(lii_retry_run *run, const retry_job *job, li_error *err)
-{
-    run->removals[run->n_removals++] = job->id;
-    return run->n_removals == LII_FAILED_BATCH ? flush_retry_removals(run, err) : LI_OK;
-}
-
-static li_status remove_retried_batch(lii_retry_run *run, li_error *err)
-{
-    li_status status = LI_OK;
-
-    for (size_t i = 0; i < run->n_batch && status == LI_OK; i++) {
-        if (run->results[i].error.status != LI_OK)
-            continue;
-        for (const retry_job *job = run->batch[i]->older; job && status == LI_OK; job = job->older)
-            status = remove_retried_job(run, job, err);
-        if (status == LI_OK)
-            status = remove_retried_job(run, run->batch[i], err);
-    }
-    return status == LI_OK ? flush_retry_removals(run, err) : status;
-}
-
+/* Reports a job of the batch, and then the older ones of its key. */
 static void report_retry(const lii_retry_run *run, size_t i, li_retried_job_visitor each, void *user)
 {
     const lii_redrive *result = &run->results[i];
@@ -406,14 +362,12 @@ static void report_retry(const lii_retry_run *run, size_t i, li_retried_job_visi
     if (result->error.status != LI_OK)
         told.error = &result->error;
     each(user, &told);
-    told.is_replaced = !told.error;
-    if (told.error) {
-        li_id_format(&told.id, newest);
-        lii_error(&reason, LI_E_CONFLICT, LI_DETAIL_NONE, newest,
-                  "the job stays among the failed jobs, because the newer job %s with its unique key was not queued",
-                  newest);
-        told.error = &reason;
-    }
+    li_id_format(told.error ? &told.id : &told.new_id, newest);
+    lii_error(&reason, LI_E_CONFLICT, LI_DETAIL_NONE, newest,
+              "the job stays among the failed jobs, because the newer job %s has its unique key; "
+              "discard it if it is outdated, or retry it when that job has ended",
+              newest);
+    told = (li_retried_job){ .size = sizeof told, .error = &reason };
     for (const retry_job *job = run->batch[i]->older; job; job = job->older) {
         told.id = job->id;
         each(user, &told);
@@ -423,15 +377,13 @@ static void report_retry(const lii_retry_run *run, size_t i, li_retried_job_visi
 li_status li_private_retry_step(lii_retry_run *run, li_retried_job_visitor each, void *user, int *is_done,
                                 li_error *err)
 {
-    int has_older = choose_retry_batch(run);
     li_status status;
 
+    choose_retry_batch(run);
     *is_done = run->n_batch == 0;
     if (*is_done)
         return LI_OK;
-    status = queue_retry_batch(run, has_older, err);
-    if (status == LI_OK && has_older)
-        status = remove_retried_batch(run, err);
+    status = queue_retry_batch(run, err);
     for (size_t i = 0; i < run->n_batch && status == LI_OK; i++)
         report_retry(run, i, each, user);
     return status;

@@ -272,7 +272,6 @@ static struct {
     int is_repaired;
     int n_run;
     int run[200];
-    int n_replaced;
     int n_left;
 } retried;
 
@@ -294,7 +293,7 @@ static int32_t fail_until_repaired(li_invocation *invocation, void *environment,
 static void count_retried(void *user, const li_retried_job *job)
 {
     (void)user;
-    retried.n_replaced += job->is_replaced;
+    ck_assert_int_eq(job->is_replaced, 0);
     if (job->error)
         retried.n_left++;
     advance_s(&w, 0); /* as a fast worker would, this frees the keys between the batches */
@@ -315,8 +314,21 @@ static li_id send_number(int number, const char *key, uint64_t delay_ms)
     return id;
 }
 
+static void note_failed_count(void *n, const li_job_counts *counts)
+{
+    *(uint64_t *)n = counts->failed;
+}
+
+static uint64_t count_failed_jobs(const char *function)
+{
+    uint64_t n = 0;
+
+    ck_assert_int_eq(li_jobs_count(w.engine, function, note_failed_count, &n, &why), LI_OK);
+    return n;
+}
+
 /* All jobs are sent in one millisecond. Both those that return and those of the key fill more than a batch. */
-START_TEST(test_retry_all_goes_oldest_first_and_ends_a_key_with_its_newest_payload)
+START_TEST(test_retry_all_goes_oldest_first_and_keeps_the_older_jobs_of_a_key)
 {
     enum { N = 103 };
     li_id oldest;
@@ -337,8 +349,8 @@ START_TEST(test_retry_all_goes_oldest_first_and_ends_a_key_with_its_newest_paylo
     ck_assert_int_eq(retried.n_run, N + 1);
     for (int i = 0; i <= N; i++)
         ck_assert_int_eq(retried.run[i], i);
-    ck_assert_int_eq(retried.n_replaced, N);
-    ck_assert_str_eq(failed_events(NULL), "");
+    ck_assert_int_eq(retried.n_left, N);
+    ck_assert_uint_eq(count_failed_jobs("publish"), N);
 }
 END_TEST
 
@@ -354,13 +366,13 @@ START_TEST(test_failed_jobs_stay_while_a_pending_job_has_their_key)
     send_number(2, "k", 0);
     pending = send_number(3, "k", 1000);
     retried.is_repaired = 1;
-    ck_assert_int_eq(li_event_redrive(w.engine, &failed, &failed, &why), LI_OK); /* it is a duplicate */
-    ck_assert(is_same(failed, pending));
+    ck_assert_int_eq(li_event_redrive(w.engine, &failed, NULL, &why), LI_E_CONFLICT);
     ck_assert_int_eq(li_jobs_retry_all(w.engine, "publish", count_retried, NULL, &why), LI_OK);
-    ck_assert_int_eq(retried.n_left, 2);
+    ck_assert_int_eq(retried.n_left, 3);
     ck_assert_int_eq(li_event_cancel(w.engine, &pending, &why), LI_OK);
     ck_assert_int_eq(li_jobs_retry_all(w.engine, "publish", count_retried, NULL, &why), LI_OK);
-    ck_assert_int_eq(retried.n_replaced, 1);
+    ck_assert_int_eq(retried.n_left, 3 + 2);
+    ck_assert_uint_eq(count_failed_jobs("publish"), 2);
     ck_assert_int_eq(retried.n_run, 1);
     ck_assert_int_eq(retried.run[0], 2);
 }
@@ -437,7 +449,7 @@ static inline void add_job_cases(TCase *tcase)
     tcase_add_test(tcase,
                    test_failed_events_are_listed_with_their_last_error_and_redriven_or_discarded_after_a_restart);
     tcase_add_test(tcase, test_a_redriven_event_keeps_its_unique_key);
-    tcase_add_test(tcase, test_retry_all_goes_oldest_first_and_ends_a_key_with_its_newest_payload);
+    tcase_add_test(tcase, test_retry_all_goes_oldest_first_and_keeps_the_older_jobs_of_a_key);
     tcase_add_test(tcase, test_failed_jobs_stay_while_a_pending_job_has_their_key);
     tcase_add_test(tcase, test_a_redrive_loses_no_event_that_still_has_its_unique_key);
     tcase_add_test(tcase, test_the_oldest_failed_events_are_discarded_at_either_limit);

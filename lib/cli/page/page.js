@@ -94,24 +94,22 @@ async function* discardAll(name) {
 }
 
 async function changeAll(steps, name, word) {
-  const n = { changed: 0, replaced: 0, left: 0 };
+  const n = { changed: 0, left: 0 };
   let refusal = "";
   view.isChangingAll = true;
   const stop = plain("Stop", () => (view.isChangingAll = false));
   fill($("#bulk"), stop);
   try {
     for await (const results of steps(name)) {
-      for (const { id, reason, duplicate } of results) {
+      for (const { id, reason } of results) {
         if (reason) {
           n.left++;
           refusal ||= `${id}: ${reason}`;
-        } else if (duplicate) n.replaced++;
-        else n.changed++;
+        } else n.changed++;
       }
       fill(
         $("#done"),
         `${word} ${plural(n.changed, "job")} of ${name}. `,
-        n.replaced > 0 && `Discarded ${plural(n.replaced, "older job")} with their keys. `,
         n.left > 0 && el("span", { className: "bad" }, `Left ${plural(n.left, "job")}. ${refusal}`),
       );
       if (!view.isChangingAll) return;

@@ -151,7 +151,7 @@ li_status lii_failed_redrive(li_engine *engine, const li_id *id, const li_error 
     return lii_failed_remove(engine, &result.id, 1, err);
 }
 
-li_status lii_failed_redrive_batch(li_engine *engine, lii_redrive *events, size_t n, int keeps, li_error *err)
+li_status lii_failed_redrive_batch(li_engine *engine, lii_redrive *events, size_t n, li_error *err)
 {
     redrive_batch batch = { .engine = engine };
     redrive_item items[LII_FAILED_BATCH];
@@ -168,7 +168,7 @@ li_status lii_failed_redrive_batch(li_engine *engine, lii_redrive *events, size_
     for (size_t i = 0; i < n; i++)
         if (end_redrive(&items[i]) == LI_OK)
             queued[n_queued++] = events[i].id;
-    if (keeps || n_queued == 0)
+    if (n_queued == 0)
         return LI_OK;
     return lii_failed_remove(engine, queued, n_queued, err);
 }

@@ -12,8 +12,8 @@ typedef struct lii_redrive {
     li_id new_id;   /* out */
     li_error error; /* out; its status is LI_OK if the event was queued */
 } lii_redrive;
-/* li_event_redrive for each, in order. With keeps, they also stay among the failed events. After an error, they may be both queued and listed. */
-li_status lii_failed_redrive_batch(li_engine *engine, lii_redrive *events, size_t n, int keeps, li_error *err);
+/* li_event_redrive for each, in order. After an error, they may be both queued and listed. */
+li_status lii_failed_redrive_batch(li_engine *engine, lii_redrive *events, size_t n, li_error *err);
 li_status lii_failed_remove(li_engine *engine, const li_id *ids, size_t n, li_error *err); /* in one write; an unknown ID is no error */
 /* A call that waits for the storage does this before it sends, so that the limits include all failed events. */
 void lii_kept_refresh(li_engine *engine);

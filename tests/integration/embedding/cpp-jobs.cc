@@ -60,7 +60,8 @@ static void retry_all_reports_each_job()
     assert(jobs.retry_all().at(0).failure->status() == LI_E_CONFLICT);
     jobs.cancel(pending);
     const auto results = jobs.retry_all("publish");
-    assert(results.size() == 2 && !results[0].failure && results[1].is_replaced);
+    assert(results.size() == 2 && !results[0].failure && results[1].failure->status() == LI_E_CONFLICT);
+    assert(jobs.get_job(results[1].id).payload == "1");
     assert(jobs.get_job(results[0].new_id).payload == "2");
 }
 

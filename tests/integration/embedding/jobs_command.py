@@ -134,8 +134,9 @@ class WithWorkers(QueueCase):
         if not self.is_running:
             program.stop()
         chosen = ["--all"] if self.workers else self.ids("invoice", "failed")
-        self.assertEqual(self.jobs("retry", *chosen).count("discarded, because the newer job"), 1)
-        self.assertEqual([job["payload"] for job in self.json("list", "--function", "invoice")["jobs"]], list("2345"))
+        self.assertEqual(self.jobs("retry", *chosen, status=1).count("stays among the failed jobs, because the newer"), 1)
+        self.assertEqual([job["payload"] for job in self.json("list", "--function", "invoice")["jobs"]], list("23451"))
+        self.assertEqual(self.counts("invoice")["failed"], 1)
 
     def test_a_job_is_chosen_by_function_and_key_or_in_bulk(self) -> None:
         program = self.restart_paused(self.program, "mail")
@@ -507,6 +508,8 @@ class Socket(QueueCase):
             self.assertIn(b"ids must be", self.exchange(json.dumps({"op": "retry-batch", "ids": ids}).encode() + b"\n"))
         for newer in b'{"op":"purge"}\n', b'{"op":"count","tag":"a"}\n':
             self.assertIn(b"upgrade it", self.exchange(newer))
+        older = json.dumps({"op": "queue-batch", "ids": [UNKNOWN_ID]}).encode() + b"\n"
+        self.assertIn(b"would delete the older failed jobs", self.exchange(older))
         self.assertEqual(self.exchange(b"x" * 20000), b"")
         program.send("mail")
         wait_until("the job has run", lambda: program.ask("listen") and program.ran)

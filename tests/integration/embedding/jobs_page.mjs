@@ -87,9 +87,9 @@ try {
   await shows("#states", "Failed 58");
   await press("#bulk", "Retry all", 2);
   await shows("#done", "Retried 55 jobs");
-  await shows("#done", "Discarded 2 older jobs");
+  await shows("#done", "Left 3 jobs");
   await shows("#done", "has its unique key");
-  await shows("#pager", "1–1 of 1");
+  await shows("#pager", "1–3 of 3");
   await press("#bulk", "Discard all", 2);
   await shows("#states", "Failed 0");
   await shows("#states", "Due 56");
