@@ -13,6 +13,10 @@
  * window. A file of an older release is brought to the present schema at open. SQLite's own memory comes from SQLite;
  * everything else from the allocator. Linux.
  *
+ * A new FILE has mode 0600, and an existing one keeps its mode. FILE-wal and FILE-shm get the mode of FILE when they are created. Each
+ * open lets those who may write FILE use FILE-lock. While FILE or FILE-wal is deleted, renamed or replaced, sends and changes of settings
+ * fail with LI_E_IO, and waiting events still run.
+ *
  * li_jobs_open suits a small disk instead. A new file has pages of 4 kB, and FILE-wal has up to 4 MB and is not written ahead. FILE shrinks
  * when at least 4 MB and four fifths of it are unused, and the rest is at most 32 MB. Either call opens the files of the other.
  *
