@@ -255,6 +255,12 @@ int lii_os_unlink(const char *path);
 int lii_os_mkdir(const char *path, unsigned mode);
 int lii_os_readlink(const char *path, char *out, size_t size); /* the length; no NUL is added */
 
+/* lii_os_stat that sets at least device and inode. On Linux, asking for a file's times makes its next write and sync slower. */
+#ifdef LII_OS_LINUX
+int lii_os_identify(const char *path, lii_os_info *info);
+#else
+#define lii_os_identify lii_os_stat
+#endif
 int lii_os_name_exists(const char *path); /* 1 also for a symbolic link that leads nowhere */
 /* Call each() with the name of every entry of a folder. */
 int lii_os_list(const char *folder, void (*each)(void *user, const char *name), void *user);

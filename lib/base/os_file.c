@@ -10,6 +10,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
+#ifdef LII_OS_LINUX
+#include <sys/syscall.h>
+#include <sys/sysmacros.h>
+#endif
 
 #ifndef LII_OS_WASI
 #include <sys/file.h>
@@ -95,6 +99,22 @@ int lii_os_stat(const char *path, lii_os_info *info)
         return -errno;
     return describe_file(&st, info);
 }
+
+#ifdef LII_OS_LINUX
+/* Older C libraries, kernels and sandboxes lack statx. After any error, stat gives the result. */
+int lii_os_identify(const char *path, lii_os_info *info)
+{
+#if defined STATX_INO && defined SYS_statx
+    struct statx st = { 0 };
+
+    if (syscall(SYS_statx, AT_FDCWD, path, 0, STATX_INO, &st) == 0 && (st.stx_mask & STATX_INO)) {
+        *info = (lii_os_info){ .device = makedev(st.stx_dev_major, st.stx_dev_minor), .inode = st.stx_ino };
+        return 0;
+    }
+#endif
+    return lii_os_stat(path, info);
+}
+#endif
 
 int lii_os_name_exists(const char *path)
 {

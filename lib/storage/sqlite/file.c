@@ -417,6 +417,9 @@ static li_status open_connections(lii_sq *q, const char *vfs, int is_new, int ha
     if (lii_sq_log_open(q, has_log) != SQLITE_OK)
         return lii_sq_error(q, q->db.writer, "starting its write-ahead log", err);
     open_own_log(q, log_bytes);
+    lii_os_fstat(q->file_fd, &q->opened_file);
+    if (q->wal_fd >= 0)
+        lii_os_fstat(q->wal_fd, &q->opened_log);
     lii_sq_settings_convert(q);
     lii_sq_failed_index(q);
     if (sqlite3_open_v2(q->path, &q->read.reader, SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX, vfs) != SQLITE_OK)

@@ -212,19 +212,18 @@ void lii_sq_refused(lii_sq *q, uint64_t bytes)
         lii_sq_note(q, "no disk space: events are rejected");
 }
 
-/* Whether path is known to lead to no file, or to another one than fd. */
-static int has_left_path(int fd, const char *path)
+/* Whether path is known to lead to no file, or to another one than was opened. */
+static int has_left_path(const lii_os_info *opened, const char *path)
 {
-    lii_os_info opened;
     lii_os_info named;
     int got;
 
-    if (fd < 0 || lii_os_fstat(fd, &opened) != 0)
+    if (opened->type != LII_OS_FILE)
         return 0;
-    got = lii_os_stat(path, &named);
+    got = lii_os_identify(path, &named);
     if (got != 0)
         return got == -ENOENT;
-    return named.device != opened.device || named.inode != opened.inode;
+    return named.device != opened->device || named.inode != opened->inode;
 }
 
 /* Writes to a deleted file succeed. SQLite's name of the file is absolute, so it survives a chdir. */
@@ -238,7 +237,7 @@ li_status lii_sq_check_files(lii_sq *q, li_error *err)
     if (!file || q->file_fd < 0)
         return LI_OK;
     snprintf(log, sizeof log, "%s-wal", file);
-    if (!has_left_path(q->file_fd, file) && !has_left_path(q->wal_fd, log))
+    if (!has_left_path(&q->opened_file, file) && !has_left_path(&q->opened_log, log))
         return LI_OK;
     if (!atomic_exchange(&q->has_logged_deletion, 1))
         lii_sq_note(q, text);

@@ -282,6 +282,7 @@ typedef struct lii_sq {
         sqlite3_stmt *event;
         sqlite3_stmt *entry;     /* an event with its last error */
     } read;
+    lii_os_info opened_file, opened_log; /* of file_fd and wal_fd, when they were opened; all zeros if that is not known */
     atomic_int is_broken;        /* read-only: a sync failed */
     atomic_int is_full;
     atomic_ullong unwritten;     /* write_errors.c: the size of the largest write that has failed and not yet succeeded; 0: none */
