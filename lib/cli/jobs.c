@@ -22,6 +22,7 @@ enum {
     QUARANTINE = 256,
     STATE = 512,
     KEY = 1024,
+    DESTINATION = 2048,
 };
 
 typedef struct subcommand {
@@ -62,6 +63,8 @@ static const subcommand subcommands[] = {
     { "cancel", JSON | IDS | KEY, NULL },
     { "retry", JSON | IDS | ALL, NULL },
     { "discard", JSON | IDS | ALL, NULL },
+    { "records", JSON | DESTINATION | PAGE, jobs_print_records },
+    { "discard-records", JSON | DESTINATION | IDS | ALL, NULL },
     { "quarantine", JSON | QUARANTINE, NULL },
     { "restore", JSON | IDS | ALL | QUARANTINE, NULL },
     { "web", PORT, NULL },
@@ -121,19 +124,33 @@ static int check_key(const arguments *a)
     return CLI_OK;
 }
 
+static int check_destination(const arguments *a)
+{
+    const char *destination = a->request.destination;
+
+    if (!(a->subcommand->takes & DESTINATION))
+        return destination ? cli_usage(command, "--destination applies only to records and discard-records", NULL)
+                           : CLI_OK;
+    if (!destination || !destination[0])
+        return cli_usage(command, "missing --destination; `count` lists the destinations for which records wait", NULL);
+    if (a->request.function)
+        return cli_usage(command, "--function does not apply to records", NULL);
+    return CLI_OK;
+}
+
 static int check_options(arguments *a)
 {
     const jobs_request *r = &a->request;
     int takes = a->subcommand->takes;
 
     if (a->is_all && !(takes & ALL))
-        return cli_usage(command, "--all applies only to run-now, retry, discard and restore", NULL);
+        return cli_usage(command, "--all applies only to run-now, retry, discard, discard-records and restore", NULL);
     if (r->function && (takes & QUARANTINE))
         return cli_usage(command, "--function does not apply to the quarantine", NULL);
     if (r->function && !(takes & FUNCTION) && !a->is_all && !a->key)
         return cli_usage(command, "--function applies only to count, list, outbox, --key and --all", NULL);
     if ((r->cursor || a->limit) && !(takes & PAGE))
-        return cli_usage(command, "--limit and --cursor apply only to list and outbox", NULL);
+        return cli_usage(command, "--limit and --cursor apply only to list, outbox and records", NULL);
     if (a->is_json && !(takes & JSON))
         return cli_usage(command, "--json does not apply to web", NULL);
     if (a->port && !(takes & PORT))
@@ -166,7 +183,10 @@ static int check_words(arguments *a)
         return cli_usage(command, "unexpected argument", a->words[0]);
     for (int i = 0; i < a->n_words && !(takes & NAME); i++)
         if (li_id_parse(a->words[i], LI_Z, &id) != LI_OK)
-            return cli_usage(command, "expected an ID from the first column of `list`, but got", a->words[i]);
+            return cli_usage(command,
+                             takes & DESTINATION ? "expected an ID from the first column of `records`, but got"
+                                                 : "expected an ID from the first column of `list`, but got",
+                             a->words[i]);
     if (takes & NAME)
         a->request.function = a->words[0];
     if (takes & ONE_ID)
@@ -224,6 +244,8 @@ static int run_subcommand(jobs_client *c, const arguments *a)
         return CLI_FAILED;
     if (is_run_all(a))
         return jobs_run_all_now(c, a->request.function, a->request.state, a->is_json);
+    if (a->request.destination && (a->subcommand->takes & IDS))
+        return jobs_discard_records(c, a->request.destination, a->words, a->n_words, a->is_json);
     if (a->subcommand->takes & IDS)
         return change_jobs(c, a);
     if (a->subcommand->takes & QUARANTINE)
@@ -248,6 +270,7 @@ static int run(int argc, char **argv)
                                    { "cursor", &a.request.cursor, NULL },
                                    { "port", &a.port, NULL },
                                    { "key", &a.key, NULL },
+                                   { "destination", &a.request.destination, NULL },
                                    { "all", NULL, &a.is_all },
                                    { "json", NULL, &a.is_json },
                                    { NULL, NULL, NULL } };
@@ -269,13 +292,14 @@ static int run(int argc, char **argv)
         a.words = argv + first + 2;
         a.n_words = argc - first - 2;
     }
-    if (check_options(&a) != CLI_OK || check_words(&a) != CLI_OK)
+    if (check_destination(&a) != CLI_OK || check_options(&a) != CLI_OK || check_words(&a) != CLI_OK)
         return CLI_USAGE;
     jobs_client_init(&client, command, argv[first]);
     status = a.key ? resolve_key(&client, &a) : CLI_OK;
     if (status == CLI_OK)
         status = run_subcommand(&client, &a);
-    if (client.was_refused && (a.subcommand->takes & (ONE_ID | IDS)) && !(a.subcommand->takes & QUARANTINE))
+    if (client.was_refused && (a.subcommand->takes & (ONE_ID | IDS)) &&
+        !(a.subcommand->takes & (QUARANTINE | DESTINATION)))
         jobs_mention_quarantined(&client, a.words, (size_t)a.n_words);
     jobs_client_fini(&client);
     return status == CLI_OK ? cli_flush(command) : status;
@@ -294,6 +318,9 @@ const cli_command cli_jobs = {
     "  retry ID ...          queue failed jobs again, oldest first, each with a new ID and new retries; of those\n"
     "                        with one unique key, the newest is queued and the others stay failed\n"
     "  discard ID ...        delete failed jobs\n"
+    "  records               print one page of the records that wait for --destination\n"
+    "  discard-records ID ...\n"
+    "                        delete records that wait for --destination\n"
     "  outbox                print one page of the outbox's rows that have errors\n"
     "  quarantine            print the jobs that were set aside as damaged, and which of them are intact\n"
     "  restore ID ...        queue intact jobs of the quarantine again, as retry does\n"
@@ -303,13 +330,15 @@ const cli_command cli_jobs = {
     "\n"
     "  --json                print JSON: one line, or one for each changed or quarantined job\n"
     "  --function NAME       count, list, outbox, --all: only the jobs of this function\n"
+    "  --destination TARGET  records, discard-records: the destination, as count prints it\n"
     "  --key KEY             show, run-now, cancel: the job of --function with this unique key, instead of an ID\n"
     "  --state STATE         list: only due, scheduled, retrying, running or failed jobs;\n"
     "                        run-now --all: only retrying or only scheduled jobs\n"
-    "  --limit N             list, outbox: the size of a page, up to 1000 (default: 50)\n"
-    "  --cursor CURSOR       list, outbox: continue after the page that printed this cursor\n"
+    "  --limit N             list, outbox, records: the size of a page, up to 1000 (default: 50)\n"
+    "  --cursor CURSOR       list, outbox, records: continue after the page that printed this cursor\n"
     "  --all                 retry, discard: all failed jobs, instead of IDs; restore: the whole quarantine;\n"
-    "                        run-now: all jobs and records that wait for a retry\n"
+    "                        run-now: all jobs and records that wait for a retry;\n"
+    "                        discard-records: all records of the destination\n"
     "  --port PORT           web: the port (default: any free one)\n"
     "\n"
     "A program that has FILE open must call li_sqlite_control_listen, or listen() in C++. Only the file's owner and root\n"

@@ -32,6 +32,7 @@ typedef struct jobs_request {
     const li_id *ids;
     size_t n_ids;
     const char *unique_key;
+    const char *destination;
 } jobs_request;
 
 void jobs_client_init(jobs_client *c, const char *command, const char *uri);
@@ -83,12 +84,20 @@ void jobs_mention_quarantined(jobs_client *c, char **ids, size_t n_ids);
 int jobs_list_quarantine(jobs_client *c, int is_json);
 int jobs_restore(jobs_client *c, jobs_change *change, const li_id *ids, size_t n_ids); /* without IDs: all rows */
 
+/* ---- jobs_records.c */
+
+#define JOBS_NO_RECORDS "No records wait for this destination. `count` lists the destinations that have some."
+
+/* Without IDs, it discards all records that wait for the destination. Returns the exit status. */
+int jobs_discard_records(jobs_client *c, const char *destination, char **ids, int n_ids, int is_json);
+
 /* ---- jobs_print.c. Each takes a response. */
 
 void jobs_print_json(lii_json_value response);
 void jobs_print_counts(lii_json_value response);
 void jobs_print_list(lii_json_value response);
 void jobs_print_outbox(lii_json_value response);
+void jobs_print_records(lii_json_value response);
 void jobs_print_job(lii_json_value response);
 
 /* ---- jobs_web.c */

@@ -248,6 +248,7 @@ lii_json_value jobs_try(jobs_client *c, jobs_request request)
     add_member(&w, "cursor", request.cursor);
     add_member(&w, "id", request.id);
     add_member(&w, "unique_key", request.unique_key);
+    add_member(&w, "destination", request.destination);
     if (request.n_ids > 0)
         add_ids(&w, request.ids, request.n_ids);
     if (request.limit > 0)

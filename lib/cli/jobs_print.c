@@ -244,6 +244,27 @@ void jobs_print_outbox(lii_json_value response)
     end_page(response, n, "No outbox rows with errors.");
 }
 
+void jobs_print_records(lii_json_value response)
+{
+    lii_json_value rows = cli_member(response, "records");
+    int columns = measure_names(rows, "function");
+    lii_json_value row;
+    size_t n = 0;
+
+    for (size_t at = 0; lii_json_next(rows, &at, NULL, &row); n++) {
+        if (n == 0)
+            printf("%-36s  %-*s  %-36s  %8s  %-12s  %s\n", "ID", columns, "FUNCTION", "JOB", "ATTEMPTS", "NEXT ATTEMPT",
+                   "LAST ERROR");
+        cli_print_text(cli_member(row, "id"), -(LI_ID_TEXT_SIZE + 1));
+        cli_print_text(cli_member(row, "function"), -(columns + 2));
+        cli_print_text(cli_member(row, "request_id"), -(LI_ID_TEXT_SIZE + 1));
+        printf("%8" PRId64 "  ", jobs_number(row, "attempts"));
+        print_relative(stdout, jobs_number(row, "due_ms"), jobs_number(response, "now_ms"), 12);
+        end_with_error(stdout, row);
+    }
+    end_page(response, n, JOBS_NO_RECORDS);
+}
+
 /* Turns CRLF into LF and tabs into spaces, and removes the line ends at the end. Returns the new length. */
 static size_t normalize_lines(char *text, size_t len)
 {

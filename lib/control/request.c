@@ -8,6 +8,8 @@
  *     find                      function, unique_key            id
  *     run-all                   function, state                 function, jobs
  *     run-records                                               records
+ *     records                   destination, limit? cursor?     now_ms, records, cursor
+ *     discard-records           destination, ids                results, each with id and perhaps error
  *     list                      function? state? limit? cursor? now_ms, jobs, cursor, is_unknown
  *     show                      id                              now_ms, job
  *     run-now, discard          id                              id
@@ -46,6 +48,7 @@ typedef struct control_request {
     char cursor[MEMBER_SIZE];
     char id_text[MEMBER_SIZE];
     char unique_key[MEMBER_SIZE];
+    char destination[MEMBER_SIZE];
     li_id id;
     li_id ids[LII_FAILED_BATCH];
     size_t n_ids;
@@ -332,6 +335,91 @@ static li_status control_run_records(control_request *r)
     return status;
 }
 
+static void put_waiting_record(void *user, const lii_waiting_record *record)
+{
+    li_job job = { .payload = record->body, .payload_len = record->body_len };
+    control_request *r = user;
+
+    if (job.payload.len > LI_QUEUE_PREVIEW)
+        job.payload.len = LI_QUEUE_PREVIEW;
+    lii_json_open(&r->out, '{');
+    put_control_id(r, "id", &record->id);
+    put_control_id(r, "request_id", &record->request_id);
+    lii_json_member_string(&r->out, "function", record->function.ptr, record->function.len);
+    lii_json_member_u64(&r->out, "attempts", record->attempts);
+    put_control_time(r, "due_ms", record->due_ms);
+    lii_json_member_string(&r->out, "error_message", record->error.ptr, record->error.len);
+    lii_json_member_u64(&r->out, "payload_bytes", job.payload_len);
+    put_control_bytes(r, "payload", shown_payload(&job));
+    lii_json_close(&r->out, '}');
+}
+
+/* A cursor is STATE.DUE.SEQUENCE. Returns 0 for any other text. */
+static int read_record_cursor(const char *text, lii_record_page *page)
+{
+    char *end;
+
+    page->state = text[0] - '0';
+    if (page->state < LI_JOB_DUE || page->state > LI_JOB_RUNNING || text[1] != '.')
+        return 0;
+    page->position.due = strtoull(text + 2, &end, 10);
+    if (*end != '.')
+        return 0;
+    page->position.sequence = strtoull(end + 1, &end, 10);
+    return *end == '\0';
+}
+
+static li_status control_records(control_request *r)
+{
+    lii_record_page page = { .each = put_waiting_record, .user = r, .max = (size_t)r->limit, .state = LI_JOB_DUE };
+    li_status status;
+
+    if (r->cursor[0] && !read_record_cursor(r->cursor, &page))
+        return refuse_control_member(r, "cursor", "that of the previous page", r->cursor);
+    put_control_time(r, "now_ms", li_engine_now_ms(r->engine));
+    lii_json_key(&r->out, "records");
+    lii_json_open(&r->out, '[');
+    status = lii_undelivered_list(r->engine, r->destination, &page, &r->err);
+    lii_json_close(&r->out, ']');
+    snprintf(r->cursor, sizeof r->cursor, "%d.%llu.%llu", (int)page.state, (unsigned long long)page.position.due,
+             (unsigned long long)page.position.sequence);
+    put_control_text(r, "cursor", page.has_more ? r->cursor : "");
+    return status;
+}
+
+static void put_discarded_record(control_request *r, const li_id *id, li_status status)
+{
+    li_error why = LI_ERROR_INIT;
+
+    if (status == LI_E_NOT_FOUND)
+        lii_error(&why, status, LI_DETAIL_NONE, NULL, "no such record waits for this destination");
+    else if (status == LI_E_STATE)
+        lii_error(&why, status, LI_DETAIL_NONE, NULL, "the record is being sent; try again");
+    lii_json_open(&r->out, '{');
+    put_control_id(r, "id", id);
+    if (status != LI_OK)
+        put_control_error(r, status, &why);
+    lii_json_close(&r->out, '}');
+}
+
+static li_status control_discard_records(control_request *r)
+{
+    li_status results[LII_FAILED_BATCH];
+    li_status status;
+
+    if (r->n_ids == 0)
+        return lii_error(&r->err, LI_E_VALIDATION, LI_DETAIL_NONE, "ids", "discard-records needs ids");
+    status = lii_undelivered_discard(r->engine, r->destination, r->ids, r->n_ids, results, &r->err);
+    if (status != LI_OK)
+        return status;
+    lii_json_key(&r->out, "results");
+    lii_json_open(&r->out, '[');
+    for (size_t i = 0; i < r->n_ids; i++)
+        put_discarded_record(r, &r->ids[i], results[i]);
+    lii_json_close(&r->out, ']');
+    return LI_OK;
+}
+
 /* ---- the operations on jobs */
 
 static li_status control_list(control_request *r)
@@ -576,8 +664,13 @@ static li_status read_control_member(control_request *r, lii_json_value key, lii
         const char *name;
         char *text;
     } members[] = {
-        { "op", r->op },         { "function", r->function }, { "state", r->state },
-        { "cursor", r->cursor }, { "id", r->id_text },        { "unique_key", r->unique_key },
+        { "op", r->op },
+        { "function", r->function },
+        { "state", r->state },
+        { "cursor", r->cursor },
+        { "id", r->id_text },
+        { "unique_key", r->unique_key },
+        { "destination", r->destination },
     };
     char name[MEMBER_SIZE] = "";
 
@@ -633,9 +726,22 @@ static int is_read_only(control_request *r)
     return 1;
 }
 
+/* Only a destination and IDs choose records, and a destination chooses nothing else. */
+static li_status check_control_destination(control_request *r, int is_needed)
+{
+    int has_other_filter = r->function[0] || r->state[0] || r->id_text[0] || r->unique_key[0];
+
+    if (!is_needed)
+        return r->destination[0] ? refuse_control_member(r, "destination", "left out", r->destination) : LI_OK;
+    if (r->destination[0] && !has_other_filter)
+        return LI_OK;
+    return lii_error(&r->err, LI_E_VALIDATION, LI_DETAIL_NONE, "destination",
+                     "%s needs a destination, and takes no function, state, id or unique_key", r->op);
+}
+
 static li_status run_control_request(control_request *r)
 {
-    enum { NEEDS_ID = 1, WRITES = 2 };
+    enum { NEEDS_ID = 1, WRITES = 2, NEEDS_DESTINATION = 4 };
     static const struct {
         const char *name;
         li_status (*run)(control_request *r);
@@ -647,6 +753,8 @@ static li_status run_control_request(control_request *r)
         { "find", control_find, 0 },
         { "run-all", control_run_all, WRITES },
         { "run-records", control_run_records, WRITES },
+        { "records", control_records, NEEDS_DESTINATION },
+        { "discard-records", control_discard_records, NEEDS_DESTINATION | WRITES },
         { "show", control_show, NEEDS_ID },
         { "run-now", control_run_now, NEEDS_ID | WRITES },
         { "cancel", control_cancel, NEEDS_ID | WRITES },
@@ -665,6 +773,8 @@ static li_status run_control_request(control_request *r)
             continue;
         if ((operations[i].flags & NEEDS_ID) && li_id_parse(r->id_text, LI_Z, &r->id) != LI_OK)
             return refuse_control_member(r, "id", "a job's ID", r->id_text);
+        if (check_control_destination(r, operations[i].flags & NEEDS_DESTINATION) != LI_OK)
+            return LI_E_VALIDATION;
         if ((operations[i].flags & WRITES) && is_read_only(r))
             return LI_E_DENIED;
         return operations[i].run(r);

@@ -28,6 +28,8 @@ enum {
     MISSING_WAIT_MS = 10000 /* while this process lacks the destination */
 };
 
+enum { LANE_NAME_SIZE = sizeof LANE_PREFIX + 16 };
+
 /* The tags of a record's tail. They are stored, so they never change. */
 enum { TAG_FACTS = 256, TAG_FIRST_TEXT = 257, TAG_FIRST_ERROR = 511, TAG_FIRST_ATTRIBUTE = 512 };
 
@@ -54,6 +56,7 @@ typedef struct record_lane {
     uint64_t due_ns; /* of the timer; LI_NEVER: it is not set */
     uint64_t paused_until_ns;
     uint32_t number;
+    char name[LANE_NAME_SIZE];
     int is_sending;
     int is_stopped; /* a shutdown, a suspect or unsettled leases have kept it from looking at the queue */
     int is_failing; /* a warning was logged, and the destination has taken no record since */
@@ -156,6 +159,11 @@ static void read_record(const li_lease *lease, li_record *record, li_record_attr
 
 static void run_lane(lii_timer *timer);
 
+static void name_lane(li_slice target, char name[LANE_NAME_SIZE])
+{
+    snprintf(name, LANE_NAME_SIZE, LANE_PREFIX "%016llx", (unsigned long long)lii_fnv(LII_FNV_START, target));
+}
+
 static void arm_locked(record_lane *lane, uint64_t due_ns)
 {
     if (due_ns < lane->paused_until_ns)
@@ -214,6 +222,7 @@ static li_status get_lane_locked(li_engine *engine, const char *name, record_lan
     lane->timer.user = lane;
     lane->due_ns = LI_NEVER;
     lane->number = number;
+    snprintf(lane->name, sizeof lane->name, "%s", name);
     *out = lane;
     return lii_table_put(&engine->locked.record_lanes, (const char *)&lane->number, sizeof number, lane, NULL);
 }
@@ -377,13 +386,12 @@ li_status lii_undelivered_add(const lii_sending *sending, li_destination_done do
 {
     li_engine *engine = sending->engine;
     int was_refused = sending->status != LI_OK && sending->obstacle != LII_OBSTACLE_CLOSED;
-    char name[sizeof LANE_PREFIX + 16];
+    char name[LANE_NAME_SIZE];
     record_lane *lane;
     addition *a;
     li_status status;
 
-    snprintf(name, sizeof name, LANE_PREFIX "%016llx",
-             (unsigned long long)lii_fnv(LII_FNV_START, sending->record.target));
+    name_lane(sending->record.target, name);
     status = get_lane(engine, name, &lane);
     if (status != LI_OK)
         return status;
@@ -436,12 +444,13 @@ static void postpone(record_lane *lane, const li_lease *lease, uint64_t wait_ms)
     put_back(lane, lease, lease->header->system_failures, lease->header->due_ms);
 }
 
-static void remove_record(li_engine *engine, const li_lease *lease)
+static li_status remove_record(li_engine *engine, const li_lease *lease)
 {
     const lii_lease_end end = { .token = lease->token, .header = *lease->header, .is_removal = 1 };
+    li_status status = lii_lease_settle(engine, &end);
 
-    lii_lease_settle(engine, &end);
     lii_queue_changed(engine);
+    return status;
 }
 
 /* Whether a record whose destination this process lacks waits for another process, without using up an attempt. */
@@ -608,6 +617,13 @@ typedef struct record_count {
     int is_reported;
 } record_count;
 
+static li_slice read_last_error(const li_queue_entry *entry)
+{
+    const li_lease stored = { .header = &entry->header, .tail = entry->tail };
+
+    return entry->error.len > 0 ? entry->error : read_text(&stored, TAG_FIRST_ERROR);
+}
+
 /* A lane's name has only a hash of its target, so the target comes from one of its records. */
 static void report_with_record(void *user, const li_queue_entry *entry)
 {
@@ -616,7 +632,7 @@ static void report_with_record(void *user, const li_queue_entry *entry)
 
     count->records.target = read_text(&stored, TAG_FIRST_TEXT);
     count->records.function = read_text(&stored, TAG_FIRST_TEXT + 1);
-    count->records.error = entry->error.len > 0 ? entry->error : read_text(&stored, TAG_FIRST_ERROR);
+    count->records.error = read_last_error(entry);
     count->is_reported = 1;
     count->each(count->user, &count->records);
 }
@@ -668,6 +684,106 @@ li_status lii_undelivered_run_now(li_engine *engine, uint64_t *n, li_error *err)
         status = lii_hasten_lane(engine, NULL, numbers[i], LI_JOB_SCHEDULED, n, err);
     lii_free(&engine->allocator, numbers);
     return status;
+}
+
+/* Unlike get_lane, this creates none, so a mistyped target leaves no trace. *number is UINT32_MAX if there is none. */
+static li_status find_target_lane(li_engine *engine, const char *target, uint32_t *number, li_error *err)
+{
+    li_status status = lii_lanes_open(engine, LANE_FAMILY, err);
+    char name[LANE_NAME_SIZE];
+    const record_lane *lane;
+    size_t i = 0;
+
+    *number = UINT32_MAX;
+    if (!engine->queue_ops.list || !engine->queue_ops.take_id)
+        return lii_error(err, LI_E_NOTSUP, LI_DETAIL_BACKEND_METHOD, "list",
+                         "the queue backend cannot list or discard records, because it lacks list or take_id");
+    name_lane(lii_slice(target, LI_Z), name);
+    pthread_mutex_lock(&engine->lock);
+    while ((lane = next_lane_locked(engine, &i)) != NULL)
+        if (strcmp(lane->name, name) == 0)
+            *number = lane->number;
+    pthread_mutex_unlock(&engine->lock);
+    return status;
+}
+
+typedef struct record_listing {
+    lii_record_page *page;
+    uint64_t now_ms;  /* steady */
+    uint64_t date_ms; /* of now_ms; a visitor of the queue must not ask the clock */
+    size_t n;
+} record_listing;
+
+static void list_record(void *user, const li_queue_entry *entry)
+{
+    const li_lease stored = { .header = &entry->header, .tail = entry->tail };
+    li_record_attribute attributes[ATTRIBUTES_MAX];
+    record_listing *listing = user;
+    lii_waiting_record waiting;
+    li_record record;
+
+    read_record(&stored, &record, attributes);
+    waiting = (lii_waiting_record){
+        .id = entry->header.id,
+        .request_id = record.id,
+        .function = record.function_name,
+        .error = read_last_error(entry),
+        .body = entry->payload,
+        .body_len = entry->header.payload_len,
+        .due_ms = listing->date_ms + entry->header.due_ms - listing->now_ms,
+        .attempts = entry->header.system_failures,
+    };
+    listing->n++;
+    listing->page->each(listing->page->user, &waiting);
+}
+
+li_status lii_undelivered_list(li_engine *engine, const char *target, lii_record_page *page, li_error *err)
+{
+    record_listing listing = { .page = page, .now_ms = lii_engine_steady_ms(engine) };
+    uint32_t number;
+    li_status status = find_target_lane(engine, target, &number, err);
+
+    if (status != LI_OK || number == UINT32_MAX)
+        return status;
+    listing.date_ms = lii_engine_date_of(engine, listing.now_ms);
+    for (; page->state <= LI_JOB_RUNNING; page->state++) {
+        status = engine->queue_ops.list(engine->queue, number, page->state, listing.now_ms, &page->position,
+                                        page->max - listing.n, list_record, &listing);
+        if (status != LI_OK)
+            return lii_error(err, status, LI_DETAIL_NONE, NULL, "cannot read the waiting records: %s",
+                             li_strerror(status));
+        page->has_more = listing.n == page->max;
+        if (page->has_more)
+            break;
+        page->position = (li_queue_cursor){ 0, 0 };
+    }
+    return LI_OK;
+}
+
+static li_status discard_record(li_engine *engine, uint32_t number, const li_id *id)
+{
+    li_lease lease;
+    li_status status;
+
+    if (number == UINT32_MAX)
+        return LI_E_NOT_FOUND;
+    status = lii_call_take_id(engine, number, id, UINT64_MAX, &lease);
+    if (status != LI_OK)
+        return status;
+    return remove_record(engine, &lease) == LI_OK ? LI_OK : LI_E_UNKNOWN;
+}
+
+li_status lii_undelivered_discard(li_engine *engine, const char *target, const li_id *ids, size_t n, li_status *results,
+                                  li_error *err)
+{
+    uint32_t number;
+    li_status status = find_target_lane(engine, target, &number, err);
+
+    if (status != LI_OK)
+        return status;
+    for (size_t i = 0; i < n; i++)
+        results[i] = discard_record(engine, number, &ids[i]);
+    return lii_queue_commit(engine, err);
 }
 
 /* ---- the end of the engine */

@@ -44,6 +44,27 @@ typedef struct lii_waiting_records {
 typedef void (*lii_waiting_records_visitor)(void *user, const lii_waiting_records *records); /* it must not call the engine */
 li_status lii_undelivered_count(li_engine *engine, lii_waiting_records_visitor each, void *user, li_error *err);
 li_status lii_undelivered_run_now(li_engine *engine, uint64_t *n, li_error *err); /* adds to *n */
+typedef struct lii_waiting_record {
+    li_id id;
+    li_id request_id;            /* of the invocation that the record describes */
+    li_slice function;
+    li_slice error;
+    li_slice body;               /* it may be cut after LI_QUEUE_PREVIEW bytes */
+    uint64_t body_len;
+    uint64_t due_ms;             /* the date of the next attempt */
+    uint32_t attempts;
+} lii_waiting_record;
+typedef struct lii_record_page {
+    void (*each)(void *user, const lii_waiting_record *record); /* it must not call the engine */
+    void *user;
+    size_t max;
+    int32_t state;               /* in and out, like position. The first page has LI_JOB_DUE and { 0, 0 } */
+    li_queue_cursor position;
+    int has_more;                /* out */
+} lii_record_page;
+li_status lii_undelivered_list(li_engine *engine, const char *target, lii_record_page *page, li_error *err);
+/* Each result is LI_OK, LI_E_NOT_FOUND, LI_E_STATE if the record is being sent, or an error of the queue. */
+li_status lii_undelivered_discard(li_engine *engine, const char *target, const li_id *ids, size_t n, li_status *results, li_error *err);
 /* The health rule for dead letters (event/dead_letters.c), for one destination, and for those of all functions and local queues.
  * They are called without a lock. Errors: LI_E_IO a local queue is half full; LI_E_NOMEM. */
 li_status lii_dead_letters_check_target(li_engine *engine, const char *target, li_error *err);

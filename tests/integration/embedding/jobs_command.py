@@ -177,6 +177,39 @@ class WithWorkers(QueueCase):
         else:
             self.assertRegex(self.jobs(), r"\napp://ledger +3  \w+ ago")
 
+    def test_waiting_records_are_listed_and_discarded(self) -> None:
+        program = self.program if self.is_running else self.launch("listen", "start")
+        program.tell("ledger")
+        program.send("mail", HOSTILE.replace("\n", "").encode())  # the program prints it on one line
+        program.send("mail", n=102)
+        wait_until("all records", lambda: [row["waiting"] for row in self.json()["destinations"]] == [103])
+        self.await_count("mail", "running", 0)
+        if not self.is_running:
+            program.stop()
+        ledger, other = ["--destination", "app://ledger"], ["--destination", "app://other"]
+        pages = [self.json("records", *ledger)]
+        while pages[-1]["cursor"]:
+            pages.append(self.json("records", *ledger, "--cursor", pages[-1]["cursor"]))
+        self.assertEqual([len(page["records"]) for page in pages], [50, 50, 3])
+        first, second, *rest = {record["id"] for page in pages for record in page["records"]}
+        self.assertEqual(len(rest), 101)
+        table = self.jobs("records", *ledger, "--limit", "200")
+        self.assertRegex(table, rf"\n{first}  mail +\S{{36}} +1  in \w+ +call \d+\n")
+        self.assertNotRegex(table + self.jobs("records", *ledger, "--json"), "[\0\x1b\r\u202e\x9b\x7f]")
+        self.assertIn("cursor must be", self.jobs("records", *ledger, "--cursor", "9.1.1", status=1))
+
+        job = self.ids("mail", "scheduled")[0]
+        for words in ["--all"], ledger, [*ledger, "--all", "--function", "mail"], [*ledger, "--all", first]:
+            self.jobs("discard-records", *words, status=2)
+        self.jobs("discard", "--all", *ledger, status=2)
+        self.assertIn("No records wait", self.jobs("discard-records", *other, "--all"))
+        self.assertIn("no such record", self.jobs("discard-records", *other, first, status=1))
+        self.assertIn(f"{first} discarded\n", self.jobs("discard-records", *ledger, job, first, status=1))
+        self.assertEqual(self.json("discard-records", *ledger, second), {"id": second})
+        self.assertEqual(self.jobs("discard-records", *ledger, "--all").count("discarded"), 101)
+        self.assertEqual(self.json()["destinations"], [])
+        self.assertEqual((self.counts("mail")["scheduled"], self.counts("invoice")["failed"]), (3, 5))
+
     def test_jobs_are_repaired(self) -> None:
         first, second, _ = self.ids("mail", "scheduled")
         self.assertEqual(self.jobs("pause", "mail"), "mail paused\n")
