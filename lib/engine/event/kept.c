@@ -282,8 +282,8 @@ static excess find_half_full(const li_engine *engine, lii_kept_amount records)
     lii_kept_amount failed = failed_amount(engine);
 
     /* The added 1 lets exactly one half count. */
-    return find_excess(engine, (lii_kept_amount){ 2 * (failed.events + records.events) + 1,
-                                                  2 * (failed.bytes + records.bytes) + 1 });
+    return find_excess(
+        engine, (lii_kept_amount){ 2 * (failed.events + records.events) + 1, 2 * (failed.bytes + records.bytes) + 1 });
 }
 
 static li_status blame_failed_jobs(li_engine *engine, excess over, li_error *err)

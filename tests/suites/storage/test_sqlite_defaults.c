@@ -406,8 +406,8 @@ static void open_with_remote_target(li_status status)
 static void report_order(void)
 {
     open_with_remote_target(LI_E_IO);
-    MUST(li_trigger_occur(rig.w.engine, "events", LI_Z, "{\"source\":\"shop\",\"detailType\":\"paid\",\"detail\":{}}", LI_Z,
-                          NULL, &rig.err));
+    MUST(li_trigger_occur(rig.w.engine, "events", LI_Z, "{\"source\":\"shop\",\"detailType\":\"paid\",\"detail\":{}}",
+                          LI_Z, NULL, &rig.err));
 }
 
 START_TEST(test_an_event_for_a_remote_target_survives_a_kill_and_a_long_outage)
