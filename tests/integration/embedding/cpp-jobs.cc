@@ -32,6 +32,7 @@ static void long_chains_need_allow_recursion()
         if (++n_runs < 100)
             jobs.send("page");
     };
+    jobs.set("failed.events", 10);
     jobs.function("page", page);
     jobs.send("page");
     jobs.run();
