@@ -101,7 +101,7 @@ LI_API li_status li_event_discard(li_engine *engine, const li_id *id, li_error *
  *   new_id  out, may be NULL
  * Errors: LI_E_NOT_FOUND the event is unknown or forgotten, or the function is gone; LI_E_STATE the event waits, runs or has succeeded, or its
  *         payload is not kept (detail says which); LI_E_CONFLICT a pending event has its unique key; those of li_invoke_event. Nothing has
- *         changed then. After an error of the store, the event may be both queued and listed; repeat the call.
+ *         changed then. After an error of the store, the event may be both queued and listed; repeat the call, and discard it if that conflicts.
  * Threads: any, also inside a handler. Spec: REL-3. */
 LI_API li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li_error *err);
 

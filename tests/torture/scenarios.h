@@ -757,7 +757,8 @@ static void jobs(run *r)
     r->at = "li_event_redrive";  /* it may have queued the event before it fails, so TRY does not apply */
     if (li_event_redrive(r->engine, &id, NULL, NULL) != LI_OK) {
         r->memory.fail_at = 0;
-        TRY(r, li_event_redrive(r->engine, &id, NULL, NULL));
+        if (li_event_redrive(r->engine, &id, NULL, NULL) == LI_E_CONFLICT) /* its copy has the key */
+            TRY(r, li_event_discard(r->engine, &id, NULL));
     }
     r->accepted++;
     TRY(r, li_event_each_failed(r->engine, NULL, 0, note_failed, &id, NULL));
