@@ -106,7 +106,7 @@ LI_API li_status li_event_discard(li_engine *engine, const li_id *id, li_error *
 LI_API li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li_error *err);
 
 /* Pause: events are accepted and wait, none is started; those that run go on, and synchronous calls are served as before
- * (reserved concurrency 0 stops those, and discards events). Time goes on for waiting events: on resume those over their age
+ * (reserved concurrency 0 stops those). Time goes on for waiting events: on resume those over their age
  * limit end, and the others start in order. Pausing twice is pausing once. A removed function is not paused any more.
  * The function's event source mappings start no batch either, so their messages and records wait in their sources.
  * A function of li_consume starts no records while it is paused. Its pause is for this process, and is not stored.

@@ -407,16 +407,16 @@ class engine
     }
 #endif
 
-    /* Turns off recursive loop detection for a function. Without this, a chain of events in which each handler sends
-     * the next one fails when it reaches the function for the 17th time. */
+    /* Turns off recursive loop detection for a function. With it, a chain of events in which each handler sends the
+     * next one fails when it reaches the function for the 17th time. It is off in a stored engine and in a job queue. */
     void allow_recursion(std::string_view name)
     {
         set_option(name, LI_OPTION_RECURSION, LI_RECURSION_ALLOW);
     }
 
     /* Registers a callable that takes an invocation record as JSON, under a name for on_success and on_failure. If it
-     * throws or returns false, the record is sent again: for ten days with the job defaults, and otherwise twice.
-     * Throwing no_retry discards the record instead. The callable must not call the engine. */
+     * throws or returns false, the record is sent again: until it is taken in a stored engine or a job queue, and
+     * otherwise twice. Throwing no_retry discards the record instead. The callable must not call the engine. */
     template <class Receiver> void destination(std::string_view name, Receiver receiver)
     {
         internal::add_destination(get(), name, std::move(receiver));

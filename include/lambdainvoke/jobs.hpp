@@ -22,7 +22,7 @@ inline constexpr int64_t unlimited = LI_UNLIMITED;
 inline constexpr std::chrono::seconds unlimited_age{ LI_UNLIMITED };
 
 /* How a function's events are retried, and where their results go. li_event_config has the rules. A value that is not
- * set is the engine's default: that of jobs.h after open_jobs, and otherwise Lambda's 2 retries within 6 hours. */
+ * set is the engine's default: that of jobs.h after open_jobs, and otherwise Lambda's 2 retries. */
 class event_config
 {
   public:

@@ -61,7 +61,7 @@
     X(stream_strict_type, "stream.strict_type", 0, 0, 1, "1: InvokeWithResponseStream honors DryRun, unlike AWS")                         \
     X(timeout_text, "compat.timeout_text", 0, 0, 1, "1: use the timeout error message that AWS used before 2025")                         \
     X(async_retries, "async.retries", 2, 0, INT64_MAX, "max_retries of a function whose event invoke config does not set it")             \
-    X(async_max_age_s, "async.max_age_s", 21600, 60, INT64_MAX, "max_age_s of a function whose event invoke config does not set it")      \
+    X(async_max_age_s, "async.max_age_s", 21600, 60, INT64_MAX, "max_age_s of a function whose event invoke config does not set it (in a stored engine: unlimited)")      \
     X(async_backoff_ms, "async.backoff_ms", 0, 0, INT64_MAX,                                                                              \
       "backoff_ms of a function whose event invoke config does not set it; 0: Lambda's waits")                                            \
     X(async_backoff_max_ms, "async.backoff_max_ms", 0, 0, INT64_MAX, "the longest wait of async.backoff_ms; 0: no cap")                   \
@@ -92,8 +92,8 @@
     X(outcome_payload_bytes, "outcomes.payload_bytes", 4194304, 0, INT64_MAX,                                                             \
       "maximum total size of the failed events' payloads that are stored for redrive")                                                    \
     X(failed_events, "failed.events", 0, 0, INT64_MAX,                                                                                    \
-      "number of failed events that are kept in the store, to be listed, redriven or discarded; the oldest go first; 0: none")            \
-    X(failed_bytes, "failed.bytes", 1073741824, 0, INT64_MAX, "total payload size of the failed events above which the oldest are discarded")         \
+      "number of failed events that are kept in the store, to be listed, redriven or discarded; the oldest go first; 0: none (with a durable queue: unlimited)")            \
+    X(failed_bytes, "failed.bytes", 1073741824, 0, INT64_MAX, "total payload size of the failed events above which the oldest are discarded (with a durable queue: unlimited)")         \
     X(outcome_records, "outcomes.records", 0, 0, 1, "1: create an invocation record for every event, even without a destination")         \
     X(history_bytes, "history.bytes", 0, 0, INT64_C(17179869184),                                                                         \
       "memory for the history of invocations and their logs; the function that uses the most loses its oldest entries first; 0: no history (lambdainvoked: 16 MB)") \
@@ -104,7 +104,7 @@
     X(idle_tenants, "env.idle_tenants", 100, 0, 1000000,                                                                                  \
       "maximum idle execution environments of a function version with tenant isolation; the least recently used are shut down")          \
     X(delivery_queued, "delivery.queued", 0, 0, 1,                                                                                        \
-      "1: a record that a destination cannot take waits in the queue for its next attempt, and its event ends; each wait between two attempts is at most a day; I/O errors and timeouts are retried too") \
+      "1: a record that a destination cannot take waits in the queue for its next attempt, and its event ends; each wait between two attempts is at most a day; I/O errors and timeouts are retried too (in a stored engine: 1)") \
     X(poll_ahead, "poll.ahead", 0, 0, 1,                                                                                                  \
       "1: in poll mode, events and batches start before a caller takes them, so that a test sees Lambda's concurrency and throttles; LI_API_POLL sets it on a virtual clock") \
     X(mapping_stall_ms, "mapping.stall_ms", 60000, 1, INT32_MAX,                                                                          \
