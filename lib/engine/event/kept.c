@@ -295,7 +295,7 @@ static li_status blame_failed_jobs(li_engine *engine, excess over, li_error *err
     snprintf(function, sizeof function, "%s", over.is_of_bytes ? kept->most_bytes : kept->most_events);
     pthread_mutex_unlock(&engine->outcomes.lock);
     return lii_error(err, LI_E_IO, LI_DETAIL_NONE, function,
-                     "%s has the most failed jobs; all of them take %llu of %s (%llu), at which sends fail; "
+                     "failed jobs, most of them of %s, take %llu of %s, and sends fail when it reaches %llu; "
                      "retry or discard them",
                      function, (unsigned long long)part_of(failed_amount(engine), over), over.limit,
                      (unsigned long long)over.most);
@@ -326,8 +326,8 @@ static li_status blame_waiting_records(li_engine *engine, excess over, lii_kept_
 
     lii_undelivered_count(engine, note_waiting_records, &longest, NULL);
     return lii_error(err, LI_E_IO, LI_DETAIL_NONE, longest.function,
-                     "%s: records wait for %s; all waiting records take %llu of %s (%llu), at which sends fail; "
-                     "repair the destination, or discard them",
+                     "waiting records, most of them from %s for %s, take %llu of %s, and sends fail when it "
+                     "reaches %llu; repair the destination, or discard them",
                      longest.function, longest.target, (unsigned long long)part_of(records, over), over.limit,
                      (unsigned long long)over.most);
 }
