@@ -250,6 +250,7 @@ static int allows_spare_thread(const li_mapping *m)
 static li_status start_mapping(li_mapping *m, li_mapping **there, li_error *err)
 {
     int would_skip = m->is_wired && m->sequence == 0 && m->options.position == LI_POSITION_LATEST;
+    int owns_checkpoints = would_skip || (!m->consumer && lii_mapping_stores_start(m)); /* a consumer's may be of a previous run */
     li_status status = LI_OK;
 
     if (would_skip) {
@@ -261,7 +262,7 @@ static li_status start_mapping(li_mapping *m, li_mapping **there, li_error *err)
         status = lii_poller_open(m, err);
     if (status == LI_OK)
         status = go_live(m, there, err);
-    if (would_skip && status != LI_OK && status != LI_E_UNKNOWN) {
+    if (owns_checkpoints && status != LI_OK && status != LI_E_UNKNOWN) {
         pthread_mutex_lock(&m->registry->changing);
         lii_mapping_unstore(m, NULL);
         pthread_mutex_unlock(&m->registry->changing);

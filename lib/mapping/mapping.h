@@ -219,6 +219,7 @@ li_status lii_mappings_write_metrics(void *registry, int with_idle, lii_buf *tex
 
 /* ---- open.c */
 li_status lii_poller_open(li_mapping *mapping, li_error *err);              /* opens the source, too */
+int lii_mapping_stores_start(const li_mapping *m); /* whether lii_poller_open stores its starting position */
 void lii_poller_close(li_mapping *mapping);             /* closes the source, too */
 
 /* ---- poller.c */

@@ -3,6 +3,7 @@
 #include "mapping/poller.h"
 
 #include "mapping/consumer/consumer.h"
+#include "mapping/local/stream.h"
 
 enum { BATCHES_AHEAD = 10, BYTES_AHEAD = 67108864, STATE_MOST = 1048576, KAFKA_ATTEMPTS = 11, LOCAL_FETCH_MAX = 64 };
 enum {
@@ -196,6 +197,30 @@ static li_status start_now(lii_poller *p)
     return last;
 }
 
+/* A stored local stream acknowledges puts at once. If the position of a new mapping were stored only by its first turn,
+ * a restart before that would skip them. Checkpoints that exist already take precedence. */
+static li_status store_start(lii_poller *p)
+{
+    const li_mapping *m = p->mapping;
+    lii_checkpoint begun;
+    li_status status;
+
+    if (m->ops.caps & LI_SOURCE_OWN_POSITION)
+        return lii_reader_start_partitions(m->source.self, &p->from);
+    status = lii_checkpoint_read(m, lii_slice(NULL, 0), &begun, NULL);
+    if (status != LI_OK || begun.is_found)
+        return status;
+    status = start_now(p);
+    if (status != LI_OK)
+        return status;
+    return lii_checkpoints_save_first(p);
+}
+
+int lii_mapping_stores_start(const li_mapping *m)
+{
+    return m->sequence == 0 && m->options.position == LI_POSITION_LATEST && lii_source_is_stored_stream(&m->source);
+}
+
 /* LATEST means the moment of li_mapping_create; if the source cannot tell its position now, the first turn asks again.
  * A mapping that has checkpoints, or replaces another, continues from there instead. A source without traits must start
  * here, or its mapping is refused. */
@@ -205,6 +230,13 @@ static li_status begin(lii_poller *p, li_error *err)
     lii_checkpoint begun;
     li_status status;
 
+    if (lii_mapping_stores_start(m)) {
+        status = store_start(p);
+        if (status != LI_OK)
+            return lii_error(err, status, LI_DETAIL_NONE, m->info.source_arn,
+                             "cannot store the starting position of the mapping: %s", li_strerror(status));
+        return LI_OK;
+    }
     if (m->ops.traits) {
         int is_new = !m->locked.is_restored && !m->is_replacing;
 

@@ -346,6 +346,7 @@ li_status lii_checkpoint_read(const li_mapping *mapping, li_slice id, lii_checkp
                               lii_partition *restore);
 li_slice lii_checkpoint_of(const lii_plan_record *record); /* the position after it */
 li_status lii_checkpoints_save(lii_poller *poller);
+li_status lii_checkpoints_save_first(lii_poller *p); /* of a mapping that is not in the registry yet */
 li_status lii_position_get(void *host, const char *lane, size_t lane_len, char *out, size_t out_size, size_t *len);
 li_status lii_position_put(void *host, const char *lane, size_t lane_len, const char *data, size_t len);
 

@@ -202,6 +202,9 @@ void lii_reader_close(void *self);
 li_status lii_reader_list_shards(void *self, li_source_lane *lanes, size_t max, size_t *n);
 void lii_reader_free(void *self);
 li_status lii_reader_start(void *self, const li_source_lane *lane, const li_source_position *from);
+/* Starts all partitions of a topic, which stores the offsets that are missing. */
+li_status lii_reader_start_partitions(lii_stream_reader *reader, const li_source_position *from);
+int lii_source_is_stored_stream(const li_source *source); /* or a stored topic or table */
 li_status lii_reader_fetch(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch);
 void lii_reader_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog);
 void lii_reader_release(void *self, li_fetch *fetch);

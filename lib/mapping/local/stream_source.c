@@ -210,6 +210,29 @@ li_status lii_reader_start(void *self, const li_source_lane *lane, const li_sour
     return status;
 }
 
+/* The partitions of a topic never change, so they are read without the lock. */
+li_status lii_reader_start_partitions(lii_stream_reader *r, const li_source_position *from)
+{
+    li_status status = LI_OK;
+
+    for (size_t i = 0; status == LI_OK && i < r->stream->n_shards; i++) {
+        li_source_lane lane = { .size = sizeof lane, .id = lii_slice(r->stream->shards[i].id, LI_Z) };
+
+        status = lii_reader_start(r, &lane, from);
+    }
+    return status;
+}
+
+int lii_source_is_stored_stream(const li_source *source)
+{
+    const lii_stream_reader *r = source->self;
+
+    if (source->ops != lii_kind_stream.ops && source->ops != lii_kind_topic.ops &&
+        source->ops != lii_kind_table_stream.ops)
+        return 0;
+    return r->stream->table[0] != '\0';
+}
+
 /* ---- records */
 
 static const lii_stream_record *record_of(const li_item *item)

@@ -273,8 +273,8 @@ typedef struct row {
 } row;
 
 /* Writes the checkpoints of all partitions together. A mapping that was replaced still saves them, for its
- * successor. */
-static li_status write_rows(lii_poller *p, row *rows, li_store_change *changes, size_t n)
+ * successor. Unless uuid is NULL, that mapping must exist. */
+static li_status write_rows(lii_poller *p, const char *uuid, row *rows, li_store_change *changes, size_t n)
 {
     size_t i;
     size_t at = 0;
@@ -304,7 +304,7 @@ static li_status write_rows(lii_poller *p, row *rows, li_store_change *changes, 
     if (status == LI_OK && lii_lease_is_needed(p))
         status = lii_lease_save(p, changes, n);
     else if (status == LI_OK)
-        status = lii_checkpoint_write(p->engine, p->mapping->info.uuid, changes, n, NULL);
+        status = lii_checkpoint_write(p->engine, uuid, changes, n, NULL);
     lii_buf_fini(&text);
     return status;
 }
@@ -316,7 +316,7 @@ static int is_local_stream(const li_source *source)
     return source->ops == lii_kind_stream.ops || source->ops == lii_kind_table_stream.ops;
 }
 
-static li_status save(lii_poller *p)
+static li_status save(lii_poller *p, const char *uuid)
 {
     size_t i;
     size_t n = 0;
@@ -336,7 +336,7 @@ static li_status save(lii_poller *p)
     n_rows = n;
     if (!p->has_begun)
         rows[n_rows++].partition = NULL;
-    status = write_rows(p, rows, (li_store_change *)(void *)(rows + most), n_rows);
+    status = write_rows(p, uuid, rows, (li_store_change *)(void *)(rows + most), n_rows);
     for (i = 0; status == LI_OK && i < n; i++) {
         lii_figures_note_position(rows[i].partition, lii_checkpoint_of(rows[i].passed));
         if (is_local_stream(&p->mapping->source))
@@ -347,6 +347,11 @@ static li_status save(lii_poller *p)
         p->has_begun = 1;
     lii_free(p->allocator, rows);
     return status;
+}
+
+li_status lii_checkpoints_save_first(lii_poller *p)
+{
+    return save(p, NULL);
 }
 
 /* If a commit fails later, the next one makes up for it. */
@@ -392,7 +397,7 @@ li_status lii_checkpoints_save(lii_poller *p)
     lii_plan_partition *each;
 
     if (!p->options.is_queue && !(p->mapping->ops.caps & LI_SOURCE_OWN_POSITION))
-        return save(p);
+        return save(p, p->mapping->info.uuid);
     for (each = p->plan.first; each; each = each->next) {
         lii_plan_record *passed = each->is_passing ? lii_plan_passed(each) : NULL;
         li_status status = LI_OK;

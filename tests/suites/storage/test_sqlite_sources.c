@@ -132,6 +132,68 @@ START_TEST(test_records_survive_a_kill_and_a_weekend)
 }
 END_TEST
 
+enum { ENABLED, DISABLED, AFTER_SPLIT, N_STARTS };
+
+static int start;
+
+static li_status read_latest_clicks(void)
+{
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+
+    spec.position = LI_POSITION_LATEST;
+    spec.is_disabled = start == DISABLED;
+    return li_function_on_stream(APP, "count", li_local_stream_get_arn(clicks), &spec, &rig.err);
+}
+
+static void put_around_a_new_mapping(void)
+{
+    open_app();
+    add_clicks();
+    MUST(li_function_add_records(APP, "count", count_record, NULL, &rig.err));
+    put_records(2);
+    if (start == AFTER_SPLIT && kind == STREAM)
+        MUST(li_local_stream_split(clicks, 0));
+    put_records(1);
+    MUST(read_latest_clicks());
+    put_records(5);
+}
+
+START_TEST(test_a_new_mapping_at_latest_skips_no_later_record_after_a_kill)
+{
+    kind = _i % N_KINDS;
+    start = _i / N_KINDS;
+    in_killed_process(put_around_a_new_mapping);
+    restart_with_clicks();
+    MUST(li_function_add_records(APP, "count", count_record, NULL, &rig.err));
+    MUST(read_latest_clicks());
+    enable_mapping(1);
+    await_runs(5);
+    run_a_while();
+    ck_assert_int_eq(rig.n_runs, 5);
+}
+END_TEST
+
+START_TEST(test_a_mapping_whose_starting_position_is_not_stored_is_refused)
+{
+    char uuid[sizeof((li_mapping_info *)NULL)->uuid];
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+
+    kind = _i;
+    restart_with_clicks();
+    MUST(li_function_add_records(APP, "count", count_record, NULL, &rig.err));
+    spec.function = li_z("count");
+    spec.source_arn = li_z(li_local_stream_get_arn(clicks));
+    spec.position = LI_POSITION_LATEST;
+    watched.fail_at = watched.n_writes + 1;
+    ck_assert_int_eq(li_mapping_create(APP, &spec, NULL, &rig.err), LI_E_IO);
+    check_contains(rig.err.text, "starting position");
+    ck_assert_uint_eq(li_mapping_each(APP, copy_uuid, uuid), 0);
+    MUST(li_mapping_create(APP, &spec, NULL, &rig.err));
+    put_records(1);
+    await_runs(1);
+}
+END_TEST
+
 START_TEST(test_a_put_that_is_not_stored_leaves_no_record)
 {
     kind = _i;
@@ -532,6 +594,8 @@ Suite *suite_sqlite_sources(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 30);
     tcase_add_loop_test(tcase, test_records_survive_a_kill_and_a_weekend, 0, N_KINDS);
+    tcase_add_loop_test(tcase, test_a_new_mapping_at_latest_skips_no_later_record_after_a_kill, 0, N_STARTS * N_KINDS);
+    tcase_add_loop_test(tcase, test_a_mapping_whose_starting_position_is_not_stored_is_refused, 0, N_KINDS);
     tcase_add_loop_test(tcase, test_a_put_that_is_not_stored_leaves_no_record, 0, N_KINDS);
     tcase_add_loop_test(tcase, test_concurrent_puts_do_not_wait_for_each_other, 0, N_KINDS);
     tcase_add_loop_test(tcase, test_a_running_mapping_gets_each_record_of_concurrent_puts, 0, N_KINDS);
