@@ -78,6 +78,7 @@ typedef struct lii_cluster_counts {
     uint64_t all;
     uint64_t visible;
     uint64_t delayed;
+    uint64_t bytes; /* of all */
 } lii_cluster_counts;
 
 typedef struct lii_cluster_ops {

@@ -185,8 +185,27 @@ START_TEST(test_dead_letters_that_fill_half_of_their_queue_are_unhealthy)
 }
 END_TEST
 
+START_TEST(test_dead_letters_that_fill_half_of_the_byte_limit_are_unhealthy)
+{
+    char body[3001] = "";
+
+    memset(body, 'x', sizeof body - 1);
+    restart();
+    MUST(li_config_set(APP, "limits.local_queue_bytes", 10000, &rig.err));
+    MUST(li_local_queue_add(APP, "orders", "dead", 1, &rig.err));
+    MUST(li_message_send(APP, "dead", body, &rig.err));
+    MUST(li_engine_check_backends(APP, &rig.err));
+    MUST(li_message_send(APP, "dead", body, &rig.err));
+    ck_assert_int_eq(li_engine_check_backends(APP, &rig.err), LI_E_IO);
+    check_contains(rig.err.text, "dead fill half of limits.local_queue_bytes");
+    MUST(li_local_queue_clear(queue_named("dead")));
+    MUST(li_engine_check_backends(APP, &rig.err));
+}
+END_TEST
+
 static void add_kept_queue_cases(TCase *tcase)
 {
+    tcase_add_test(tcase, test_dead_letters_that_fill_half_of_the_byte_limit_are_unhealthy);
     tcase_add_loop_test(tcase, test_a_message_that_is_reported_as_failed_stays, 0, N_MAPPING_CALLS);
     tcase_add_loop_test(tcase, test_the_messages_of_a_held_function_wait, 0, N_HOLDS);
     tcase_add_loop_test(tcase, test_a_hold_returns_the_receives_of_an_unfinished_batch, 0, N_HOLDS);

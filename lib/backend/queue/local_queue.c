@@ -420,13 +420,19 @@ li_local_queue *lii_local_queue_dead_letters(li_local_queue *queue)
 
 const char *lii_local_queue_half_full(li_local_queue *queue)
 {
-    uint64_t n = li_local_queue_count(queue);
+    lii_cluster_counts counts = { 0 };
     const char *limit = NULL;
 
+    if (queue->host.cluster.ops)
+        counts = lii_shared_count(queue);
+    else
+        counts.all = li_local_queue_count(queue);
     pthread_mutex_lock(&queue->lock);
-    if (2 * n >= queue->locked.max_messages)
+    if (!queue->host.cluster.ops)
+        counts.bytes = queue->locked.bytes;
+    if (2 * counts.all >= queue->locked.max_messages)
         limit = "max_messages";
-    else if (!lii_local_is_within_limit(queue, 2 * queue->locked.bytes + 1))
+    else if (!lii_local_is_within_limit(queue, 2 * counts.bytes + 1))
         limit = "limits.local_queue_bytes";
     pthread_mutex_unlock(&queue->lock);
     return limit;

@@ -56,8 +56,7 @@ int lii_local_is_fifo_name(li_slice name);
 int lii_local_queue_has_listener(li_local_queue *queue); /* such as a mapping */
 
 li_local_queue *lii_local_queue_dead_letters(li_local_queue *queue); /* its dead-letter queue, or NULL */
-/* The name of a limit that the queue's messages fill at least half of, or NULL. A shared queue asks the database, and only for
- * their number. */
+/* The name of a limit that the queue's messages fill at least half of, or NULL. A shared queue asks the database. */
 const char *lii_local_queue_half_full(li_local_queue *queue);
 
 /* Give a queue the options of a newly created one of the same name, and destroy that one. A trial only checks. The caller serializes

@@ -299,7 +299,7 @@ li_status lii_shared_peek(li_local_queue *q, size_t skip, size_t max, message **
 lii_cluster_counts lii_shared_count(li_local_queue *q)
 {
     lii_cluster_queue queue = cluster_queue(q);
-    lii_cluster_counts counts = { 1, 0, 0 };
+    lii_cluster_counts counts = { .all = 1 };
 
     q->host.cluster.ops->count(q->host.cluster.self, &queue, &counts);
     return counts;

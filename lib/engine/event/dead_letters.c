@@ -72,12 +72,13 @@ static void add_function_queues_locked(queue_set *set, const li_function *functi
 static void collect_dead_letter_queues(li_engine *engine, queue_set *set)
 {
     const lii_table_slot *slot;
+    const li_function *function;
 
     pthread_mutex_lock(&engine->lock);
     for (size_t i = 0; (slot = lii_table_next(&engine->locked.targets.local_queues, &i)) != NULL; i++)
         queue_set_add(set, lii_local_queue_dead_letters(slot->value));
-    for (size_t i = 0; (slot = lii_table_next(&engine->locked.known.functions, &i)) != NULL; i++)
-        add_function_queues_locked(set, slot->value);
+    for (size_t i = 0; (function = lii_function_next_locked(engine, &i)) != NULL;)
+        add_function_queues_locked(set, function);
     pthread_mutex_unlock(&engine->lock);
 }
 

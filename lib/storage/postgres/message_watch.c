@@ -40,10 +40,10 @@ static li_status count_rows(lii_pg *q, lii_pg_local *local, lii_cluster_counts *
     status = lii_pg_message_ask(q, &all->watch, LII_PG_OPTIONS, &call, &result);
     if (status == LI_OK) {
         *counts = (lii_cluster_counts){ lii_pg_number(result, 0, 0), lii_pg_number(result, 0, 1),
-                                        lii_pg_number(result, 0, 2) };
+                                        lii_pg_number(result, 0, 2), lii_pg_number(result, 0, 3) };
         pthread_mutex_lock(&all->lock);
         local->count = counts->all;
-        local->bytes = lii_pg_number(result, 0, 3);
+        local->bytes = counts->bytes;
         local->count_took_ms = lii_pg_clock_ms() - began_ms;
         pthread_mutex_unlock(&all->lock);
         if (lii_pg_number(result, 0, 4) > 0)
