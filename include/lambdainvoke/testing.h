@@ -20,7 +20,8 @@ extern "C" {
 /* Count the work that an engine will do without anything new from outside: running invocations, queued events and their retries, records
  * that an event source mapping has not finished, deliveries, and durable executions that run or sleep. Schedules and idle execution
  * environments do not count. Neither do executions that only wait for a callback, unless the engine has a persistent store. A mapping that
- * polls an external service always counts.
+ * polls an external service always counts. In a stored engine or a job queue, the records of a destination stop counting when it has
+ * refused one of them 25 times, or does not exist.
  * To let a test run until nothing is pending, advance the virtual clock to li_engine_next_deadline while the count is above 0. Limit that
  * loop, because functions can trigger each other for ever.
  *   each  may be NULL; is called for each piece of work with its function ("" if it has none) and a few words, such as "asynchronous events"

@@ -1,5 +1,6 @@
 /* records.c - warns of the work that a test has lost, when the engine reports it. It also finds the records that wait for
- * a paused function or are stuck. Those are no pending work, so kit.c asks here after the test has settled. */
+ * a paused function or a destination, or are stuck. Those are no pending work, so kit.c asks here after the test has
+ * settled. */
 #include <stdarg.h>
 
 #include "kit/kit.h"
@@ -124,6 +125,23 @@ static void warn_of_paused_events(void *user, const li_function_info *function)
                        function->is_paused ? "is paused" : "has a concurrency of 0");
 }
 
+static void note_waiting_target(void *targets, const lii_waiting_records *records)
+{
+    lii_buf_addf(targets, "%.*s%c", LII_TEXT(records->target), '\0');
+}
+
+/* The visitor must not call the engine, as a test's logger may. */
+static void warn_of_waiting_records(lii_kit *kit)
+{
+    lii_buf targets;
+
+    lii_buf_init(&targets, &lii_malloc_allocator);
+    lii_undelivered_count(kit->engine, note_waiting_target, &targets, NULL);
+    for (size_t at = 0; at < targets.len; at += strlen(targets.data + at) + 1)
+        warn_test_once(kit, "%s has not taken its records, so the test has settled without them", targets.data + at);
+    lii_buf_fini(&targets);
+}
+
 static const char *remedy_for_stuck(li_engine *engine, const char *name)
 {
     li_function_info function = { .size = sizeof function };
@@ -160,6 +178,8 @@ li_status lii_kit_check_records(lii_kit *kit, li_error *err)
     if (status == LI_OK)
         status = li_mapping_progress(kit->engine, NULL, 0, warn_of_pause, kit, err);
     li_function_each(kit->engine, NULL, 0, SIZE_MAX, warn_of_paused_events, kit);
+    if (lii_engine_keeps_records(kit->engine))
+        warn_of_waiting_records(kit);
     if (stuck.status == LI_OK)
         return status;
     lii_error_copy(err, &stuck);

@@ -28,6 +28,9 @@ enum {
     MISSING_WAIT_MS = 10000 /* while this process lacks the destination */
 };
 
+/* A record may be retried for ever. After so many attempts, or ten days, li_engine_pending no longer counts its lane. */
+enum { PENDING_ATTEMPTS = 25 };
+
 enum { LANE_NAME_SIZE = sizeof LANE_PREFIX + 16 };
 
 /* The tags of a record's tail. They are stored, so they never change. */
@@ -320,6 +323,11 @@ static int set_failing(record_lane *lane, int is_failing)
     return was_failing != is_failing;
 }
 
+static void set_passive(record_lane *lane, int is_passive)
+{
+    atomic_store_explicit(&lane->timer.is_passive, (short)is_passive, memory_order_relaxed);
+}
+
 /* An outage is logged once, and not for each record. */
 static void warn_of_outage(record_lane *lane, const lii_sending *sending)
 {
@@ -348,8 +356,10 @@ static void added(void *user, li_status status)
     lii_queue_note_put(a.lane->engine, status);
     if (status == LI_OK && a.sending)
         warn_of_outage(a.lane, a.sending);
-    if (status == LI_OK || status == LI_E_UNKNOWN)
+    if (status == LI_OK || status == LI_E_UNKNOWN) {
+        set_passive(a.lane, 0);
         arm(a.lane, a.due_ms);
+    }
     a.done(a.user, status);
 }
 
@@ -469,6 +479,7 @@ static void leave_to_others(const attempt *a)
         lii_log(a->lane->engine->logger, LI_LOG_WARN,
                 "%s: this process has no destination %s; its records stay queued for a process that has it",
                 record->function_name.ptr, record->target.ptr);
+    set_passive(a->lane, 1);
     postpone(a->lane, &a->lease, MISSING_WAIT_MS);
 }
 
@@ -483,9 +494,12 @@ static void settle(const attempt *a, lii_send_result result)
         leave_to_others(a);
     } else if (result == LII_SEND_TAKEN) {
         set_failing(a->lane, 0);
+        set_passive(a->lane, 0);
         remove_record(engine, &a->lease);
     } else if (result == LII_SEND_RETRY) {
         warn_of_outage(a->lane, s);
+        if (engine->keeps_records && s->n_attempts >= PENDING_ATTEMPTS)
+            set_passive(a->lane, 1);
         if (engine->queue_ops.note_error)
             engine->queue_ops.note_error(engine->queue, a->lease.token, lii_sending_why(s), strlen(lii_sending_why(s)));
         put_back(a->lane, &a->lease, s->n_attempts, lii_engine_steady_ms(engine) + s->wait_ms);

@@ -227,6 +227,48 @@ START_TEST(test_a_loss_after_an_injected_fault_is_reported_but_not_printed)
 }
 END_TEST
 
+static int32_t succeed(li_invocation *invocation, void *environment, void *user)
+{
+    (void)invocation;
+    (void)environment;
+    (void)user;
+    return LI_DONE;
+}
+
+static li_status refuse_record(void *n_attempts, const li_record *record)
+{
+    (void)record;
+    ++*(int *)n_attempts;
+    return LI_E_DENIED;
+}
+
+/* In the second case, the destination has been removed. */
+START_TEST(test_a_job_queue_settles_without_the_records_that_no_destination_takes)
+{
+    li_destination ledger;
+    int n_attempts = 0;
+    li_engine *test;
+
+    MUST(li_test_new(&test, NULL, &why));
+    MUST(li_test_use(test, LI_TEST_JOB_DEFAULTS, &why));
+    MUST(li_function_add(test, "job", succeed, NULL, &why));
+    MUST(li_destination_callback_new(refuse_record, &n_attempts, &ledger));
+    MUST(li_destination_add(test, "app://ledger", LI_Z, &ledger, &why));
+    MUST(li_function_set_option(test, "job", LI_OPTION_ON_SUCCESS, 0, "app://ledger", &why));
+    if (_i == 1)
+        MUST(li_destination_remove(test, "app://ledger", LI_Z));
+    begin_capture();
+    for (int n_records = 1; n_records <= 2; n_records++) {
+        MUST(li_invoke_event(test, "job", LI_Z, "{}", LI_Z, NULL, NULL, &why));
+        MUST(li_test_settle(test, &why));
+    }
+    check_contains(li_test_get_warnings(test), "ledger has not taken its records");
+    ck_assert(_i == 1 || (n_attempts > 25 && n_attempts < 100));
+    li_test_free(test);
+    end_capture();
+}
+END_TEST
+
 Suite *suite_kit_reports(void);
 Suite *suite_kit_reports(void)
 {
@@ -239,6 +281,7 @@ Suite *suite_kit_reports(void)
     tcase_add_test(tcase, test_the_advice_about_a_missing_source_names_the_call);
     tcase_add_test(tcase, test_a_loss_after_an_injected_fault_is_reported_but_not_printed);
     tcase_add_test(tcase, test_an_event_that_matches_nothing_gets_advice);
+    tcase_add_loop_test(tcase, test_a_job_queue_settles_without_the_records_that_no_destination_takes, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }
