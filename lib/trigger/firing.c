@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "schedule/next.h"
 #include "trigger/dispatch.h"
+#include "trigger/forward.h"
 
 /* A firing that is later than this was missed; the service too promises only the minute (TRG-133). */
 #define LATE_MS UINT64_C(60000)
@@ -502,13 +503,28 @@ static void finish_run(li_trigger *t, grid_run run)
     lii_trigger_release(t);
 }
 
-/* Makes the run due again in a second. From then on, the rule for missed runs applies to it. */
+/* The date at which a refused run is repeated. A topic or a bus refuses it if any of its targets does, and each repetition
+ * reaches the others again. That wait therefore grows with the run's age, but ends at the schedule's next time. */
+static uint64_t repeat_date_ms(const li_trigger *t, grid_run run)
+{
+    enum { AGAIN_MS = 1000, AGAIN_MOST_MS = 3600000 };
+    uint64_t now_ms = li_engine_now_ms(t->engine);
+    uint64_t age_ms = now_ms > run.at_ms ? now_ms - run.at_ms : 0;
+    uint64_t date_ms = now_ms + (age_ms < AGAIN_MOST_MS ? age_ms : AGAIN_MOST_MS);
+    const lii_firing *f = lii_firing_of(t);
+    int fans_out = lii_target_is_of(t, "sns") || lii_target_is_of(t, "events");
+
+    if (f->has_next && f->next_ms < date_ms)
+        date_ms = f->next_ms;
+    return fans_out && date_ms > now_ms + AGAIN_MS ? date_ms : now_ms + AGAIN_MS;
+}
+
+/* Makes the run due again. From then on, the rule for missed runs applies to it. */
 static void rewind_locked(lii_triggers *r, li_trigger *t, grid_run run)
 {
-    enum { AGAIN_MS = 1000 };
     lii_firing *f = lii_firing_of(t);
 
-    if (lii_heap_set(&r->locked.due, &t->due, li_engine_now_ms(r->engine) + AGAIN_MS, t->sequence) != LI_OK)
+    if (lii_heap_set(&r->locked.due, &t->due, repeat_date_ms(t, run), t->sequence) != LI_OK)
         return;
     if (!f->has_next || run.at_ms < f->next_ms)
         f->next_ms = run.at_ms;

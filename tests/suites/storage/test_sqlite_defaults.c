@@ -423,6 +423,41 @@ START_TEST(test_an_event_for_a_remote_target_survives_a_kill_and_a_long_outage)
 }
 END_TEST
 
+#define TOPIC "arn:aws:sns:us-east-1:000000000000:news"
+
+static void put_trigger(const char *kind, const char *function, const char *options)
+{
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+
+    spec.id = li_z(function ? function : kind);
+    spec.kind = li_z(kind);
+    spec.function = li_z(function);
+    spec.options = li_z(options);
+    MUST(li_trigger_put(rig.w.engine, &spec, NULL, &rig.err));
+}
+
+START_TEST(test_a_full_subscriber_does_not_make_a_schedule_flood_the_others)
+{
+    li_local_queue_options full = LI_LOCAL_QUEUE_OPTIONS_INIT;
+
+    open_as(PLAIN);
+    MUST(li_services_add(rig.w.engine, &rig.err));
+    full.name = li_z("full");
+    full.max_messages = 1;
+    MUST(li_local_queue_add_with(rig.w.engine, &full, &rig.err));
+    MUST(li_message_send(rig.w.engine, "full", "{}", &rig.err));
+    put_trigger("sns", "job", "{\"topic\":\"" TOPIC "\"}");
+    put_trigger("sns", NULL, "{\"topic\":\"" TOPIC "\",\"targetArn\":\"arn:aws:sqs:us-east-1:000000000000:full\"}");
+    put_trigger("scheduler", NULL,
+                "{\"name\":\"daily\",\"expression\":\"cron(1 0 * * ? *)\",\"input\":{},\"targetArn\":\"" TOPIC "\"}");
+    pass_time(MINUTE_MS);
+    for (int second = 0; second < 200; second++)
+        pass_time(1000);
+    ck_assert_int_gt(rig.n_runs, 2);
+    ck_assert_int_lt(rig.n_runs, 15);
+}
+END_TEST
+
 /* ---- calls that look alike */
 
 START_TEST(test_an_unset_timeout_is_the_default_of_the_engine)
@@ -512,6 +547,7 @@ Suite *suite_sqlite_defaults(void)
     tcase_add_loop_test(tcase, test_a_source_event_survives_a_kill, 0, 3);
     tcase_add_loop_test(tcase, test_the_sender_of_a_source_event_gets_its_refusal, PLAIN, SERVER);
     tcase_add_test(tcase, test_an_event_for_a_remote_target_survives_a_kill_and_a_long_outage);
+    tcase_add_test(tcase, test_a_full_subscriber_does_not_make_a_schedule_flood_the_others);
     tcase_add_loop_test(tcase, test_an_unset_timeout_is_the_default_of_the_engine, PLAIN, SERVER);
     tcase_add_loop_test(tcase, test_retry_after_and_no_retry_fail_the_attempt_whatever_the_handler_returns, PLAIN,
                         SERVER);
