@@ -168,7 +168,8 @@ LI_API li_status li_trigger_occur_begin(li_engine *engine, const char *kind, siz
  * If the queue cannot take an event now (LI_E_FULL, LI_E_NOSPC, LI_E_IO, ...), the service does not retry, because its retries would be
  * in memory only. Instead, answer->refusal has the reason, and the caller must retry. The events for other triggers may have been stored, so
  * a retry can deliver duplicates to them. For a PutEvents request, the body has ErrorCode "ThrottlingException" or "InternalFailure" for
- * each such entry. Permanent errors, such as a missing function, go to the trigger's dead-letter queue as usual.
+ * each such entry. Permanent errors, such as a missing function, go to the trigger's dead-letter queue as usual. If it has none, a stored
+ * engine or a job queue reports them in answer->refusal too.
  * A process that only sends to PostgreSQL first reads the changed triggers, at most every 100 ms, and waits for that.
  * Errors: as li_trigger_occur_begin. Threads: any, also inside a handler. */
 LI_API li_status li_trigger_publish(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence, size_t occurrence_len,

@@ -157,13 +157,15 @@ static const lii_service_retry *retry_of(const lii_trigger_delivery *d, li_statu
 }
 
 /* Returns 1 if the source event's sender gets the refusal, so that the service does not retry. A permanent refusal is for the
- * trigger's dead-letter queue. Without one, an engine that keeps work reports it to a sender that waits. */
+ * trigger's dead-letter queue. Without one, an engine that keeps work reports it to the program. */
 static int pass_refusal_on(const lii_trigger_delivery *d, li_status status)
 {
-    if (!d->occasion)
+    int is_permanent = lii_is_client_error(status);
+
+    if (!d->occasion || (is_permanent && !lii_trigger_must_not_lose(d->trigger)))
         return 0;
-    if (lii_is_client_error(status))
-        return lii_trigger_must_not_lose(d->trigger) && lii_receipt_refuse(d->receipt, status);
+    if (is_permanent && !(d->occasion->occurrence.caller_retries & LII_CALLER_IS_PROGRAM))
+        return lii_receipt_refuse(d->receipt, status);
     lii_occasion_refuse(d->occasion, status);
     return d->occasion->occurrence.caller_retries || lii_receipt_refuse(d->receipt, status);
 }

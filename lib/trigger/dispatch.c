@@ -321,7 +321,9 @@ void lii_published(void *publisher, const li_trigger_answer *answer)
 
 int lii_caller_retries(li_trigger_answered done, const void *user)
 {
-    return done == lii_published || (done == part_answered && ((const lii_occasion *)user)->occurrence.caller_retries);
+    if (done == lii_published)
+        return LII_CALLER_RETRIES | (((const lii_publisher *)user)->is_relay ? 0 : LII_CALLER_IS_PROGRAM);
+    return done == part_answered ? ((const lii_occasion *)user)->occurrence.caller_retries : 0;
 }
 
 void lii_occasion_begin(lii_occasion *o, li_trigger_answered done, void *user)

@@ -263,7 +263,7 @@ lii_publisher *lii_relay_new(li_engine *engine, lii_direct_done done, void *user
         return NULL;
     }
     *r = (relay){ allocator, done, user };
-    *p = (lii_publisher){ allocator, relayed, r };
+    *p = (lii_publisher){ allocator, relayed, r, 1 };
     return p;
 }
 

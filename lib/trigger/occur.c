@@ -54,7 +54,7 @@ static li_status publish(li_engine *engine, const char *kind, size_t kind_len, c
 
     if (!p)
         return lii_no_memory(err, "the source event");
-    *p = (lii_publisher){ lii_engine_allocator(engine), done, user };
+    *p = (lii_publisher){ lii_engine_allocator(engine), done, user, 0 };
     status = begin(engine, kind, kind_len, text, text_len, lii_published, p, n_matched, err);
     if (status != LI_OK)
         lii_free(lii_engine_allocator(engine), p);

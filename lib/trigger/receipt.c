@@ -97,6 +97,11 @@ li_status lii_receipt_end(lii_receipt *outer, li_status status, li_error *err)
     open_receipt = outer;
     if (status != LI_OK || refusal == LI_OK)
         return status;
+    if (lii_is_client_error(refusal))
+        return lii_error(err, refusal, LI_DETAIL_NONE, NULL,
+                         "a trigger cannot deliver the event: %s; repair or remove that trigger, or give it a "
+                         "deadLetterArn. The other triggers have the event",
+                         li_strerror(refusal));
     return lii_error(err, refusal, LI_DETAIL_NONE, "queue",
                      "cannot store the event: %s; send it again, although some targets may then get it twice",
                      li_strerror(refusal));

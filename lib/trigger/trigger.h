@@ -401,9 +401,11 @@ typedef struct lii_publisher {
     const li_allocator *allocator;
     li_trigger_answered done;
     void *user;
+    int is_relay; /* it is a trigger or a destination of this engine, which would repeat a permanent refusal for ever */
 } lii_publisher;
 void lii_published(void *publisher, const li_trigger_answer *answer);
-int lii_caller_retries(li_trigger_answered done, const void *user);
+enum { LII_CALLER_RETRIES = 1, LII_CALLER_IS_PROGRAM = 2 };
+int lii_caller_retries(li_trigger_answered done, const void *user); /* LII_CALLER_*; 0: it does not */
 /* The search for the one trigger that gets a source event. */
 struct lii_choice {
     const lii_occurrence *occurrence;

@@ -458,6 +458,27 @@ START_TEST(test_a_full_subscriber_does_not_make_a_schedule_flood_the_others)
 }
 END_TEST
 
+START_TEST(test_a_callback_gets_a_permanent_refusal_except_in_the_server)
+{
+    static const char order[] = "{\"source\":\"shop\",\"detailType\":\"paid\",\"detail\":{}}";
+    li_status refusals[2] = { LI_OK, LI_OK };
+
+    open_as(_i);
+    MUST(li_services_add(rig.w.engine, &rig.err));
+    MUST(li_function_on_upload(rig.w.engine, "job", "uploads", &rig.err));
+    put_trigger("events", "job", "{\"ruleName\":\"r\",\"pattern\":{\"source\":[\"shop\"]}}");
+    set("limits.async_request_bytes", 10);
+    MUST(li_trigger_publish(rig.w.engine, "s3", LI_Z, UPLOAD, LI_Z, note_refusal, &refusals[0], &rig.err));
+    MUST(li_trigger_publish(rig.w.engine, "events", LI_Z, order, LI_Z, note_refusal, &refusals[1], &rig.err));
+    for (int i = 0; i < 2; i++)
+        ck_assert_int_eq(refusals[i], _i == SERVER ? LI_OK : LI_E_TOO_LARGE);
+    if (_i != SERVER) {
+        ck_assert_int_eq(report_upload(0), LI_E_TOO_LARGE);
+        ck_assert_ptr_null(strstr(rig.err.text, "send it again"));
+    }
+}
+END_TEST
+
 /* ---- calls that look alike */
 
 START_TEST(test_an_unset_timeout_is_the_default_of_the_engine)
@@ -548,6 +569,7 @@ Suite *suite_sqlite_defaults(void)
     tcase_add_loop_test(tcase, test_the_sender_of_a_source_event_gets_its_refusal, PLAIN, SERVER);
     tcase_add_test(tcase, test_an_event_for_a_remote_target_survives_a_kill_and_a_long_outage);
     tcase_add_test(tcase, test_a_full_subscriber_does_not_make_a_schedule_flood_the_others);
+    tcase_add_loop_test(tcase, test_a_callback_gets_a_permanent_refusal_except_in_the_server, PLAIN, SERVER + 1);
     tcase_add_loop_test(tcase, test_an_unset_timeout_is_the_default_of_the_engine, PLAIN, SERVER);
     tcase_add_loop_test(tcase, test_retry_after_and_no_retry_fail_the_attempt_whatever_the_handler_returns, PLAIN,
                         SERVER);
