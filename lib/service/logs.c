@@ -28,11 +28,12 @@ static li_status prepare(li_trigger *t, li_error *err)
     return lii_log_pattern_check(lii_option_text(t, "filterPattern"), err);
 }
 
+/* A filter that is off drops its events in silence, which an engine that keeps work must not do. */
 static void refused(li_trigger *t, li_status status)
 {
     filter *f = t->state;
 
-    if (status == LI_E_DENIED || status == LI_E_NOT_FOUND)
+    if ((status == LI_E_DENIED || status == LI_E_NOT_FOUND) && !lii_engine_keeps_work(t->engine))
         atomic_store(&f->off_until_ms, lii_engine_steady_ms(t->engine) + OFF_MS);
 }
 

@@ -479,6 +479,23 @@ START_TEST(test_a_callback_gets_a_permanent_refusal_except_in_the_server)
 }
 END_TEST
 
+START_TEST(test_a_refusal_does_not_turn_a_subscription_filter_off_except_in_the_server)
+{
+    static const char line[] = "{\"logGroup\":\"/g\",\"logStream\":\"s\",\"logEvents\":[{\"message\":\"m\"}]}";
+
+    open_as(_i);
+    MUST(li_services_add(rig.w.engine, &rig.err));
+    put_trigger("logs", "job", "{\"logGroup\":\"/g\",\"filterName\":\"f\"}");
+    MUST(li_function_remove(rig.w.engine, "job", LI_Z, &rig.err));
+    ck_assert_int_eq(li_trigger_occur(rig.w.engine, "logs", LI_Z, line, LI_Z, NULL, NULL),
+                     _i == SERVER ? LI_OK : LI_E_NOT_FOUND);
+    MUST(li_function_add(rig.w.engine, "job", note_run, NULL, &rig.err));
+    MUST(li_trigger_occur(rig.w.engine, "logs", LI_Z, line, LI_Z, NULL, &rig.err));
+    run_what_is_due();
+    ck_assert_int_eq(rig.n_runs, _i == SERVER ? 0 : 1);
+}
+END_TEST
+
 /* ---- calls that look alike */
 
 START_TEST(test_an_unset_timeout_is_the_default_of_the_engine)
@@ -570,6 +587,8 @@ Suite *suite_sqlite_defaults(void)
     tcase_add_test(tcase, test_an_event_for_a_remote_target_survives_a_kill_and_a_long_outage);
     tcase_add_test(tcase, test_a_full_subscriber_does_not_make_a_schedule_flood_the_others);
     tcase_add_loop_test(tcase, test_a_callback_gets_a_permanent_refusal_except_in_the_server, PLAIN, SERVER + 1);
+    tcase_add_loop_test(tcase, test_a_refusal_does_not_turn_a_subscription_filter_off_except_in_the_server, PLAIN,
+                        SERVER + 1);
     tcase_add_loop_test(tcase, test_an_unset_timeout_is_the_default_of_the_engine, PLAIN, SERVER);
     tcase_add_loop_test(tcase, test_retry_after_and_no_retry_fail_the_attempt_whatever_the_handler_returns, PLAIN,
                         SERVER);
