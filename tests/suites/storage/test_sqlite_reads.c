@@ -304,6 +304,35 @@ START_TEST(test_rel_26_a_record_for_a_destination_is_restored_from_the_quarantin
 }
 END_TEST
 
+START_TEST(test_restored_jobs_count_toward_the_limits_of_the_queue)
+{
+    static const char set_aside[] = "INSERT INTO quarantine SELECT seq, 1, 'sum', head, data FROM event; "
+                                    "DELETE FROM event; DELETE FROM state";
+    static const char restore[] = "{\"op\": \"restore\"}";
+    static world real;
+    lii_buf response;
+    sqlite3 *db;
+
+    ck_assert_int_eq(li_jobs_open(&real.engine, li_part_sqlite(), file_of(2, ""), NULL, NULL, &why), LI_OK);
+    add_function(real.engine, "scripted", scripted, &real.script);
+    send_event(&real, "scripted", "{}");
+    ck_assert_int_eq(li_engine_free(real.engine), LI_OK);
+    ck_assert_int_eq(sqlite3_open(file_of(2, ""), &db), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_exec(db, set_aside, NULL, NULL, NULL), SQLITE_OK);
+    sqlite3_close(db);
+
+    ck_assert_int_eq(li_jobs_open(&real.engine, li_part_sqlite(), file_of(2, ""), NULL, NULL, &why), LI_OK);
+    add_function(real.engine, "scripted", scripted, &real.script);
+    ck_assert_int_eq(li_config_set(real.engine, "limits.queued_events", 2, &why), LI_OK);
+    send_event(&real, "scripted", "{}");
+    lii_buf_init(&response, &lii_malloc_allocator);
+    ck_assert_int_eq(li_private_control_call(real.engine, restore, strlen(restore), &response), LI_OK);
+    lii_buf_fini(&response);
+    ck_assert_int_eq(li_invoke_event(real.engine, "scripted", LI_Z, "{}", LI_Z, NULL, NULL, NULL), LI_E_FULL);
+    ck_assert_int_eq(li_engine_free(real.engine), LI_OK);
+}
+END_TEST
+
 Suite *suite_sqlite_reads(void);
 
 Suite *suite_sqlite_reads(void)
@@ -320,6 +349,7 @@ Suite *suite_sqlite_reads(void)
     tcase_add_test(tcase, test_rel_110_schedules_and_policies_are_read_again_after_an_error);
     tcase_add_test(tcase, test_rel_26_a_record_for_a_destination_is_restored_from_the_quarantine);
     tcase_add_test(tcase, test_rel_26_a_short_read_at_the_start_sets_nothing_aside);
+    tcase_add_test(tcase, test_restored_jobs_count_toward_the_limits_of_the_queue);
     suite_add_tcase(suite, tcase);
     return suite;
 }
