@@ -7,8 +7,6 @@
 #include "base/private.h"
 #include "engine/base/state.h"
 
-enum { LAMBDA_TIMEOUT_MS = 3000 };
-
 /* Each group also applies where the next one does. */
 typedef enum group {
     FAILURES, /* an engine with a durable queue */
@@ -84,11 +82,4 @@ int32_t li_private_engine_keeps_work(const li_engine *engine)
 int lii_engine_keeps_records(const li_engine *engine)
 {
     return engine->keeps_records;
-}
-
-uint32_t lii_engine_default_timeout_ms(const li_engine *engine)
-{
-    int allows_job_timeout = LII_CONFIG(engine, timeout_max_ms) >= LI_JOBS_TIMEOUT_MS;
-
-    return engine->has_job_defaults && allows_job_timeout ? LI_JOBS_TIMEOUT_MS : LAMBDA_TIMEOUT_MS;
 }

@@ -128,7 +128,7 @@ static int is_count_due_locked(const li_engine *engine, int looks_full)
         return 0;
     if (kept->counted_ns == 0)
         return 1;
-    if (lii_engine_is_shared(engine) || kept->has_failed) {
+    if ((engine->queue_ops.caps & LI_QUEUE_SHARED) || kept->has_failed) {
         if (!looks_full || !kept->has_changed)
             pause_s += looks_full ? SHARED_FULL_PAUSE_S : SHARED_PAUSE_S;
     } else if (!looks_full || !kept->has_changed) {

@@ -72,7 +72,6 @@ void lii_engine_set_job_defaults(li_engine *engine);
 int lii_engine_keeps_work(const li_engine *engine);
 /* The same for the records of destinations, which the server keeps too if it has a durable queue and a real clock. */
 int lii_engine_keeps_records(const li_engine *engine);
-uint32_t lii_engine_default_timeout_ms(const li_engine *engine);
 
 struct lii_loss;
 

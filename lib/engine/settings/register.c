@@ -451,6 +451,14 @@ li_status lii_closure_new(li_engine *engine, const li_function_spec *spec, lii_c
     return LI_OK;
 }
 
+static uint32_t default_timeout_ms(const li_engine *engine)
+{
+    enum { LAMBDA_TIMEOUT_MS = 3000 };
+    int allows_job_timeout = LII_CONFIG(engine, timeout_max_ms) >= LI_JOBS_TIMEOUT_MS;
+
+    return engine->has_job_defaults && allows_job_timeout ? LI_JOBS_TIMEOUT_MS : LAMBDA_TIMEOUT_MS;
+}
+
 /* What the spec hands over is taken, or released. */
 static li_status take(li_engine *engine, const li_function_spec *given, li_function **out, registration_mode mode, li_error *err)
 {
@@ -465,7 +473,7 @@ static li_status take(li_engine *engine, const li_function_spec *given, li_funct
     if (status != LI_OK)
         return status;
     if (g.spec.timeout_ms == 0)
-        g.spec.timeout_ms = lii_engine_default_timeout_ms(engine);
+        g.spec.timeout_ms = default_timeout_ms(engine);
     status = lii_closure_new(engine, &g.spec, &g.closure, err);
     if (status == LI_OK)
         status = upsert(&g, out, err);
