@@ -261,7 +261,7 @@ const cli_command cli_failed = {
     "  --function NAME       list, --all: only the events of this function\n"
     "\n"
     "The program that uses the database may keep running. With SQLite, retry and discard then need it to have called\n"
-    "li_sqlite_control_listen. `lambdainvoke jobs` also works on the events that wait or run.\n"
+    "li_sqlite_control_listen, as lambdainvoked does. `lambdainvoke jobs` also works on the events that wait or run.\n"
     "\n"
     "Example:\n"
     "  lambdainvoke failed retry jobs.db --all --function webhook\n"

@@ -394,6 +394,8 @@ static li_status set_up(server *s, generation *g, li_error *err)
         s->context.current = g;          /* a stored event can start a runtime process at once, which looks for its code there */
     if (status == LI_OK && s->context.options.clock == CLOCK_REAL)
         status = li_engine_start(g->engine, s->context.options.workers, err);
+    if (status == LI_OK)
+        parts_open_control_socket(&s->context.options, g->engine);
     return status;
 }
 

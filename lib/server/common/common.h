@@ -329,6 +329,8 @@ li_status settings_store(const li_store *store, const li_api_setting *settings, 
 size_t parts_list(const server_options *o, const li_part *parts[8]);     /* the optional libraries that these options need */
 /* Stores a function of an optional library in the pointer at function, or NULL if that library is not installed. */
 void parts_find(const char *part, const char *name, void *function);
+/* Lets `lambdainvoke jobs` and `lambdainvoke failed` reach a queue in SQLite, until the engine is freed. A failure is only logged. */
+void parts_open_control_socket(const server_options *o, li_engine *engine);
 
 /* The functions of liblambdainvoke-postgres that a member of a cluster calls. */
 typedef struct postgres_part {

@@ -86,6 +86,21 @@ li_status parts_connect_aws(li_engine *engine, const li_endpoint *endpoints, siz
     return connect_aws(engine, endpoints, n, options, err);
 }
 
+/* LI_E_NOTSUP means that the queue is not in SQLite, or that the clock is virtual. */
+void parts_open_control_socket(const server_options *o, li_engine *engine)
+{
+    li_status (*listen_on)(li_engine *, li_error *);
+    li_error err = LI_ERROR_INIT;
+    li_status status;
+
+    find(is_wanted(o, "sqlite") ? load("sqlite") : NULL, "li_sqlite_control_listen", &listen_on);
+    if (!listen_on)
+        return;
+    status = listen_on(engine, &err);
+    if (status != LI_OK && status != LI_E_NOTSUP)
+        log_line(LI_LOG_WARN, "`lambdainvoke jobs` and `lambdainvoke failed` cannot reach this server: %s", err.text);
+}
+
 void parts_open_relay(server_context *context)
 {
     void *library = context->options.n_endpoints > 0 ? load("aws") : NULL;
