@@ -228,6 +228,9 @@ class local_stream : public resource_handle
     void check_put(li_status status, const char *usage) const
     {
         const bool is_misuse = status == LI_E_INVALID || status == LI_E_VALIDATION || status == LI_E_NOT_FOUND;
+        if (status == LI_E_FULL)
+            throw error(status,
+                        "cannot append to " + name() + ": unread records fill max_bytes or limits.local_stream_bytes");
         if (status != LI_OK)
             throw error(status, "cannot append to " + name() + ": " + (is_misuse ? usage : li_strerror(status)));
     }

@@ -75,6 +75,8 @@ li_status li_message_send_with(li_local_queue *queue, li_local_send *message, li
         return LI_OK;
     name = li_local_queue_get_name(queue);
     reason = li_strerror(status);
+    if (status == LI_E_FULL)
+        reason = "the queue has reached max_messages or limits.local_queue_bytes";
     if (status == LI_E_VALIDATION && li_local_queue_is_fifo(queue))
         reason = !message->group.ptr
                      ? "a FIFO queue needs a message group"

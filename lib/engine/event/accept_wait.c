@@ -122,7 +122,13 @@ static li_status explain_refusal(li_engine *engine, li_status status, li_error *
     int is_outage = status == LI_E_IO || status == LI_E_UNKNOWN;
     li_error cause = LI_ERROR_INIT;
 
-    if (!is_outage || !(engine->queue_ops.caps & LI_QUEUE_SHARED) || lii_queue_check(engine, &cause) == LI_OK)
+    if (!is_outage || lii_queue_check(engine, &cause) == LI_OK)
+        return lii_accept_refused(status, err);
+    if (status == LI_E_IO && cause.detail == LI_DETAIL_SQLITE_DELETED) { /* the same error as later sends get */
+        lii_error_copy(err, &cause);
+        return status;
+    }
+    if (!(engine->queue_ops.caps & LI_QUEUE_SHARED))
         return lii_accept_refused(status, err);
     if (status == LI_E_UNKNOWN)
         return lii_error(err, status, LI_DETAIL_NONE, "queue", "the event is not confirmed, but may still run: %s", cause.text);

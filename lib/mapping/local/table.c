@@ -392,6 +392,9 @@ static li_status put(li_local_stream *s, li_local_change *c, const item *keys, c
             status = lii_stream_put(s, &putting);
         if (status == LI_OK)
             memcpy(c->sequence, putting.sequence_text, sizeof c->sequence);
+        else if (status == LI_E_FULL)
+            lii_error(err, status, LI_DETAIL_NONE, s->name,
+                      "cannot append to %s: unread records fill max_bytes or limits.local_stream_bytes", s->name);
         else
             lii_failed(err, status);
     }

@@ -245,6 +245,27 @@ static void errors_of_a_queue_name_their_remedy()
     assert(has(error_of([&] { app.settle(); }), "its concurrency is 0"));
 }
 
+static void a_full_source_names_its_limits()
+{
+    test app;
+    const std::string text(1000, 'x');
+    const auto error_when_full = [](const std::function<void()> &add) {
+        return error_of([&] {
+            for (int i = 0; i < 100; i++)
+                add();
+        });
+    };
+    check(li_config_set(app.get(), "limits.local_queue_bytes", 10000, nullptr));
+    check(li_config_set(app.get(), "limits.local_stream_bytes", 10000, nullptr));
+    const auto inbox = app.add_queue("inbox");
+    const auto clicks = app.add_stream("clicks");
+    const auto items = app.add_table_stream("items");
+    app.function("read", each_record(take)).on_stream(clicks).on_stream(items);
+    assert(has(error_when_full([&] { inbox.send(text); }), "limits.local_queue_bytes"));
+    assert(has(error_when_full([&] { clicks.put(text); }), "limits.local_stream_bytes"));
+    assert(has(error_when_full([&] { items.insert(R"({"id":{"S":")" + text + "\"}}"); }), "limits.local_stream_bytes"));
+}
+
 static void a_test_as_an_engine_takes_logical_ids()
 {
     test app = logging_test();
@@ -359,6 +380,7 @@ try {
     the_identity_is_hidden_until_the_last_test_ends();
     lost_and_paused_events_are_shown();
     errors_of_a_queue_name_their_remedy();
+    a_full_source_names_its_limits();
     a_test_as_an_engine_takes_logical_ids();
     settings_without_effect_are_warned_of();
     time_is_as_on_lambda();

@@ -434,9 +434,11 @@ START_TEST(test_rel_25_a_deleted_or_replaced_file_refuses_new_work)
     ck_assert_int_eq(unlink(file_of(0, suffix)), 0);
     if (_i >= 2)
         fclose(fopen(file_of(0, suffix), "w"));
-    for (int i = 0; i < 2; i++)
+    for (int i = 0; i < 2; i++) {
         ck_assert_int_eq(li_invoke_event(jobs, "mail", LI_Z, "{}", LI_Z, NULL, NULL, &rig.err), LI_E_IO);
-    ck_assert_int_eq(rig.err.detail, LI_DETAIL_SQLITE_DELETED);
+        ck_assert_int_eq(rig.err.detail, LI_DETAIL_SQLITE_DELETED);
+        ck_assert_ptr_nonnull(strstr(rig.err.text, "has been deleted or replaced"));
+    }
     ck_assert_int_eq(li_message_send(jobs, "orders", "after", &rig.err), LI_E_IO);
     ck_assert_int_eq(li_local_stream_put(stream, "key", LI_Z, "1", LI_Z, NULL), LI_E_IO);
     ck_assert_int_eq(li_function_pause(jobs, "mail", LI_Z, &rig.err), LI_E_IO);
