@@ -127,18 +127,15 @@ class engine
         return LI_FUNCTION_SPEC_INIT;
     }
 
-    /* Registers a callable with these settings. Begin with function_spec(). A template's function keeps its own
-     * settings, except for a timeout that spec gives. */
+    /* Registers a callable with these settings. Begin with function_spec(). A template's function keeps its own. */
     template <class Handler> function_handle function(const std::string &name, Handler handler, li_function_spec spec)
     {
         spec = bind(name, std::move(handler), spec);
         internal::checked(li_function_add_with, get(), &spec);
-        if (spec.timeout_ms > 0)
-            override_timeout(name, spec.timeout_ms);
         return function(name);
     }
 
-    /* Registers a callable with a timeout. */
+    /* Registers a callable with a timeout. A template's function keeps its own. */
     template <class Handler>
     function_handle function(const std::string &name, Handler handler, std::chrono::milliseconds timeout)
     {
@@ -823,19 +820,6 @@ class engine
         if (where.find('\0') != where.npos)
             throw error(LI_E_INVALID, "the location of a job queue must not contain NUL");
         internal::checked(li_jobs_open, &life_->plain, part, where.c_str(), life_->logger.get(), &options);
-    }
-
-    /* li_function_add_with leaves the settings of a template's function alone. */
-    void override_timeout(const std::string &name, uint32_t timeout_ms)
-    {
-        li_resource found = LI_RESOURCE_INIT;
-        internal::checked(li_resource_find, get(), LI_RESOURCE_FUNCTION, name.c_str(), &found);
-        if (!found.is_declared)
-            return;
-        li_function_spec spec = function_spec();
-        spec.name = li_z(found.name);
-        spec.timeout_ms = timeout_ms;
-        internal::checked(li_function_update, get(), &spec, LI_FUNCTION_SET_TIMEOUT);
     }
 
     bool is_test() const noexcept

@@ -241,7 +241,8 @@ static void a_template_keeps_its_settings()
     test app("template.yaml");
     app.queue("Orders").send("bad");
     assert(has(error_of([&] { static_cast<engine &>(app).run(); }), "Ship was invoked, but has no handler"));
-    assert(has(error_of([&] { app.function("Ship", tell_timeout, 1s); }), "settings of its template"));
+    app.function("Ship", tell_timeout, 1s);
+    assert(app.invoke("Ship") == "20000");
     app.function("Ship", tell_timeout);
     assert(app.invoke("Ship") == "20000");
     test moved = std::move(app);
