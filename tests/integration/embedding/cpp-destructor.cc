@@ -176,7 +176,8 @@ static void the_last_record_waits(kind how, target which, bool is_polled)
     app.send(name);
     if (is_polled) {
         li_invocation *job = take(app);
-        li_invocation_no_retry(job);
+        if (fails)
+            li_invocation_no_retry(job);
         check(fails ? li_invocation_fail(job, "Bad", "bad") : li_invocation_respond(job, "null", LI_Z));
     } else {
         run_until(app, [&] { return waiting.has_value(); });

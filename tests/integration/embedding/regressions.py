@@ -74,13 +74,12 @@ def prune(new_storage):
 
 
 def full_queue(new_storage):
-    """publish and upload throw for an event that is not stored. occur retries it from memory."""
+    """Each call that reports a source event throws if the event is not stored."""
     refused = ["throws LI_E_FULL", "100 accepted, 100 handled"]
-    retried = ["300 accepted, 300 handled"]
     expect(refused, "burst", new_storage(), "publish")
     expect(refused, "burst", new_storage(), "upload")
-    expect(retried, "burst", new_storage(), "occur-sns")
-    expect(retried, "burst", new_storage(), "occur-s3")
+    expect(refused, "burst", new_storage(), "occur-sns")
+    expect(refused, "burst", new_storage(), "occur-s3")
 
 
 CHECKS = {
