@@ -169,6 +169,8 @@ static void announce(lii_lane *lane, int is_counted)
     pthread_mutex_lock(&engine->lock);
     latest = lane->function->latest.locked.code;
     has_executions = latest && (latest->flags & LI_FUNCTION_DURABLE);
+    if (LII_CONFIG(engine, failed_events) > 0)
+        fate = "will fail, and be kept with the failed events";
     if (has_failure_path_locked(lane))
         fate = "will fail, and go to the on-failure destination or the dead-letter queue";
     if (!is_counted)

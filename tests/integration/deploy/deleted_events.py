@@ -1,4 +1,4 @@
-"""The queued events of a deleted function, alias or version are logged with their count and counted as dropped, with each kind of storage."""
+"""The queued events of a deleted function, alias or version are logged and counted. Persistent storage keeps them as failed events."""
 import json
 import os
 import re
@@ -33,6 +33,11 @@ def wait_for_drops(host, name, n):
                lambda: sum(map(int, re.findall(rf"\b{name}: dropped (\d+) asynchronous", host.read_log()))) == n)
 
 
+def wait_for_kept(host, name, n):
+    wait_until(f"the log has {n} kept events of {name}",
+               lambda: len(re.findall(rf"\b{name} \S+: kept with the failed events", host.read_log())) == n)
+
+
 def write_template(folder, resources):
     with open(folder + "/next", "w") as file:
         json.dump({"Transform": "AWS::Serverless-2016-10-31", "Resources": resources}, file)
@@ -44,6 +49,8 @@ def alias(name):
 
 
 def removed_by_hot_reload(folder, *storage):
+    wait_for_end = wait_for_kept if storage else wait_for_drops
+    fate = "fail, and be kept with the failed events" if storage else "be dropped"
     os.mkdir(folder)
     resources = {"Stays": FUNCTION, "Work": FUNCTION, "Live": alias("live"), "Saved": alias("saved")}
     write_template(folder, resources)
@@ -54,12 +61,12 @@ def removed_by_hot_reload(folder, *storage):
             queue_events(host, name, n)
         del resources["Live"]
         write_template(folder, resources)
-        wait_for_drops(host, "Work:live", 3)
+        wait_for_end(host, "Work:live", 3)
         assert total(host, "events_dropped") == 3
         write_template(folder, {"Stays": FUNCTION})
         host.process.wait_for_log("Work:saved: deleted with 1 queued event, which will fail, and go to the on-failure destination")
-        host.process.wait_for_log("Work: deleted with 40 queued events, which will be dropped")
-        wait_for_drops(host, "Work", 40)
+        host.process.wait_for_log("Work: deleted with 40 queued events, which will " + fate)
+        wait_for_end(host, "Work", 40)
         wait_until("the delivery to the destination", lambda: total(host, "events_delivered") == 1)
         assert total(host, "events_dropped") == 43
 
@@ -84,7 +91,7 @@ def removed_from_the_template_between_two_runs(folder):
     with start("Stays", "Leaves") as host:
         queue_events(host, "Leaves", 5)
     with start("Stays") as host:
-        wait_for_drops(host, "Leaves", 5)
+        wait_for_kept(host, "Leaves", 5)
         assert total(host, "events_dropped") == 5
 
 
