@@ -102,14 +102,15 @@ void li_private_test_find_expired(li_engine *engine)
 
 static void warn_of_pause(void *user, const li_partition_progress *progress)
 {
-    li_function_info function = { .size = sizeof function };
+    li_function_info function = { .size = sizeof function, .reserved_concurrency = LI_UNRESERVED };
     lii_kit *kit = user;
 
     if (progress->lag == 0)
         return;
     li_function_describe(kit->engine, progress->function, LI_Z, NULL, 0, &function, NULL);
-    if (function.is_paused)
-        warn_test_once(kit, "%s is paused, so the test has settled without its waiting records", function.name);
+    if (function.is_paused || function.reserved_concurrency == 0)
+        warn_test_once(kit, "%s %s, so the test has settled without its waiting records", function.name,
+                       function.is_paused ? "is paused" : "has a concurrency of 0");
 }
 
 static void warn_of_paused_events(void *user, const li_function_info *function)

@@ -238,11 +238,22 @@ static void lost_and_paused_events_are_shown()
 static void errors_of_a_queue_name_their_remedy()
 {
     test app;
-    auto read = app.use_job_defaults().function("read", each_record(take));
+    auto read = app.function("read", each_record(take));
     const auto inbox = app.add_queue("inbox", queue_options().visibility(180s));
     read.concurrency(0).on_queue(inbox);
     inbox.send("good");
     assert(has(error_of([&] { app.settle(); }), "its concurrency is 0"));
+}
+
+static void messages_of_a_job_queue_wait_at_a_concurrency_of_0()
+{
+    test app;
+    auto read = app.use_job_defaults().function("read", each_record(take));
+    const auto inbox = app.add_queue("inbox");
+    read.concurrency(0).on_queue(inbox);
+    inbox.send("good");
+    app.settle();
+    assert(has(app.warnings(), "read has a concurrency of 0") && inbox.messages().size() == 1);
 }
 
 static void a_full_source_names_its_limits()
@@ -380,6 +391,7 @@ try {
     the_identity_is_hidden_until_the_last_test_ends();
     lost_and_paused_events_are_shown();
     errors_of_a_queue_name_their_remedy();
+    messages_of_a_job_queue_wait_at_a_concurrency_of_0();
     a_full_source_names_its_limits();
     a_test_as_an_engine_takes_logical_ids();
     settings_without_effect_are_warned_of();
