@@ -112,7 +112,9 @@ class engine
      * handlers of other forms. A template's function keeps its settings, and any other gets the defaults. */
     template <class Handler> function_handle function(const std::string &name, Handler handler)
     {
-        return function(name, std::move(handler), function_spec());
+        const li_function_spec spec = bind(name, std::move(handler), function_spec());
+        internal::checked(li_function_add_with, get(), &spec);
+        return function(name);
     }
 
     /* Finds a function. This and the other lookups throw for a wrong name, with the names that exist. */
@@ -127,11 +129,17 @@ class engine
         return LI_FUNCTION_SPEC_INIT;
     }
 
-    /* Registers a callable with these settings. Begin with function_spec(). A template's function keeps its own. */
+    /* Registers a callable with these settings. Begin with function_spec(). A template's function keeps its own.
+     * Unlike the form above, this can add a function of its own to a test that has a template. */
     template <class Handler> function_handle function(const std::string &name, Handler handler, li_function_spec spec)
     {
+        li_resource found = LI_RESOURCE_INIT;
+        const bool exists = li_resource_find(get(), LI_RESOURCE_FUNCTION, name.c_str(), &found, nullptr) == LI_OK;
         spec = bind(name, std::move(handler), spec);
-        internal::checked(li_function_add_with, get(), &spec);
+        if (exists && found.is_declared)
+            internal::checked(li_function_add_with, get(), &spec);
+        else
+            internal::checked(li_function_register, get(), &spec, nullptr);
         return function(name);
     }
 
