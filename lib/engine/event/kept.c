@@ -177,11 +177,6 @@ void lii_kept_note_failure(li_engine *engine, size_t payload_len)
     count_if_due(engine, 0);
 }
 
-void lii_kept_note_removal(li_engine *engine)
-{
-    note_failed_change(engine, (lii_kept_amount){ 0, 0 });
-}
-
 /* ---- refusing new work */
 
 typedef struct excess {
@@ -219,6 +214,15 @@ static excess find_excess_with(li_engine *engine, lii_kept_amount more)
     more.events += failed.events + queued.pending + queued.leased;
     more.bytes += failed.bytes + queued.bytes;
     return find_excess(engine, more);
+}
+
+void lii_kept_note_removal(li_engine *engine)
+{
+    lii_kept_amount largest_event = { 1, (uint64_t)LII_CONFIG(engine, async_request_bytes) };
+
+    note_failed_change(engine, (lii_kept_amount){ 0, 0 });
+    if (find_excess_with(engine, largest_event).limit)
+        count_if_due(engine, 1);
 }
 
 static void count_on_timer(lii_timer *timer)

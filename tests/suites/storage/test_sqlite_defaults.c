@@ -259,7 +259,7 @@ START_TEST(test_failed_jobs_at_the_limit_can_be_retried)
 }
 END_TEST
 
-START_TEST(test_a_send_with_a_callback_is_accepted_soon_after_a_discard)
+START_TEST(test_a_send_with_a_callback_is_accepted_after_a_discard)
 {
     open_as(PLAIN);
     set_small_limit(0);
@@ -267,8 +267,7 @@ START_TEST(test_a_send_with_a_callback_is_accepted_soon_after_a_discard)
     ck_assert_int_eq(li_event_submit(rig.w.engine, "job", LI_Z, "{}", LI_Z, NULL, NULL, NULL, &rig.err), LI_E_FULL);
     count_failed();
     MUST(li_event_discard(rig.w.engine, &failed.id, &rig.err));
-    while (li_event_submit(rig.w.engine, "job", LI_Z, "{}", LI_Z, NULL, NULL, NULL, &rig.err) == LI_E_FULL)
-        run_what_is_due();
+    MUST(li_event_submit(rig.w.engine, "job", LI_Z, "{}", LI_Z, NULL, NULL, NULL, &rig.err));
     await_runs(1);
 }
 END_TEST
@@ -579,7 +578,7 @@ Suite *suite_sqlite_defaults(void)
     tcase_add_loop_test(tcase, test_failed_jobs_fail_the_check_at_half_a_limit_and_refuse_sends_at_the_limit, 0,
                         2 * (SERVER + 1));
     tcase_add_loop_test(tcase, test_failed_jobs_at_the_limit_can_be_retried, PLAIN, SERVER);
-    tcase_add_test(tcase, test_a_send_with_a_callback_is_accepted_soon_after_a_discard);
+    tcase_add_test(tcase, test_a_send_with_a_callback_is_accepted_after_a_discard);
     tcase_add_loop_test(tcase, test_a_limit_that_the_program_sets_deletes_the_oldest_failed_jobs, PLAIN, SERVER);
     tcase_add_test(tcase, test_waiting_records_fail_the_check_at_half_a_limit);
     tcase_add_loop_test(tcase, test_a_source_event_survives_a_kill, 0, 3);
