@@ -5,6 +5,7 @@ ${CXX:-c++} --version >/dev/null 2>&1 || { echo 'there is no C++ compiler'; exit
 [ -e "$BUILD/liblambdainvoke-sqlite.so" ] || { echo 'liblambdainvoke-sqlite is not built'; exit 77; }
 [ -z "${SAN:-}" ] || { echo 'this test chooses its own sanitizers'; exit 77; }
 top=${BUILD%/assertions}
+top=${top#"$PWD"/} # make knows the targets inside the project by their relative paths
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 
