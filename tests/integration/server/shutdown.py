@@ -194,7 +194,7 @@ def lost_events_of_triggers_are_logged(folder):
                               ("flexible", {"flexible": "FLEXIBLE", "window": 1440})):
             ok(host.call("POST", "/_lambdainvoke/triggers",
                          {"Id": name, "Kind": "scheduler", "FunctionName": "one", "Options": {"name": name, "expression": "rate(1 day)", **options}}))
-        wait_until("the losses", lambda: "trigger once is lost" in host.read_log() and "trigger dead is lost" in host.read_log())
+        wait_until("the losses", lambda: "trigger once is lost" in host.read_log() and "trigger dead waits in memory, where an exit loses it" in host.read_log())
         begin_shutdown(host)
         log = end_shutdown(host)
     assert log.count("trigger retried counts as a missed run") == log.count("trigger flexible is left to the next start") == 1, log
