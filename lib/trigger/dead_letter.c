@@ -58,9 +58,10 @@ static void letter_sent(lii_sending *sending, lii_send_result result)
     int was_counted = l->is_counted;
 
     if (is_retried && result == LII_SEND_UNQUEUED && sending->n_attempts == 1)
-        lii_log(lii_engine_logger(engine), LI_LOG_WARN,
-                "%s: a dead letter of trigger %s waits in memory, where an exit loses it, because neither %.*s nor the queue has taken it",
-                l->label, l->trigger, LII_TEXT(sending->record.target));
+        lii_log(
+            lii_engine_logger(engine), LI_LOG_WARN,
+            "%s: a dead letter of trigger %s waits in memory, where an exit loses it, because neither %.*s nor the queue has taken it",
+            l->label, l->trigger, LII_TEXT(sending->record.target));
     l->is_counted = is_retried && result == LII_SEND_RETRY && lii_engine_is_threaded(engine);
     if (l->is_counted)
         lii_engine_count_delivery(engine, 1);
