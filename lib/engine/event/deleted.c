@@ -83,6 +83,7 @@ static void timer_run(lii_timer *timer)
     lii_lane *lane = timer->user;
     li_engine *engine = lane->engine;
     const char *what = lane->qualifier[0] ? "function, alias or version" : "function";
+    const char *kept = LII_CONFIG(engine, failed_events) > 0 ? "; the failed events have a copy of each" : "";
     uint64_t n;
 
     discard_all(lane);
@@ -92,8 +93,8 @@ static void timer_run(lii_timer *timer)
     lane->deleted.is_scheduled = 0;
     pthread_mutex_unlock(&engine->lock);
     if (n > 0)
-        lii_log(engine->logger, LI_LOG_WARN, "%s: dropped %llu asynchronous event%s, because the %s was deleted",
-                lane->name, (unsigned long long)n, n == 1 ? "" : "s", what);
+        lii_log(engine->logger, LI_LOG_WARN, "%s: dropped %llu asynchronous event%s, because the %s was deleted%s",
+                lane->name, (unsigned long long)n, n == 1 ? "" : "s", what, kept);
 }
 
 /* ---- what the other files report */

@@ -637,7 +637,7 @@ static void report_dropped(const lii_lease_end *end)
     li_id_format(&end->header.id, id);
     if (end->outcome.is_kept) {
         loss.kind = LII_LOSS_FAILED_JOB;
-        if (loss.is_logged)
+        if (loss.is_logged && end->outcome.drop_reason != LI_DROP_FUNCTION_DELETED) /* deleted.c has one line for all */
             lii_log(engine->logger, LI_LOG_WARN, "%s %s: kept with the failed events, so it can be retried", loss.function, id);
         lii_loss_report(engine, &loss, "%s %s: failed for good (%s), and is kept with the failed events, so it can be retried",
                         loss.function, id, why);

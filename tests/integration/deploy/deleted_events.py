@@ -34,8 +34,8 @@ def wait_for_drops(host, name, n):
 
 
 def wait_for_kept(host, name, n):
-    wait_until(f"the log has {n} kept events of {name}",
-               lambda: len(re.findall(rf"\b{name} \S+: kept with the failed events", host.read_log())) == n)
+    wait_for_drops(host, name, n)
+    host.process.wait_for_log("was deleted; the failed events have a copy of each")
 
 
 def write_template(folder, resources):
