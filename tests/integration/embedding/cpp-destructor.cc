@@ -75,6 +75,8 @@ static engine open(kind how, li_retry_policy policy = {})
     logged.clear();
     is_ending = false;
     engine app = how == JOB_QUEUE ? open_job_queue(logger.get()) : engine(open_storage(), options);
+    if (how == ONE_ATTEMPT || how == SLOW_RETRY)
+        app.set("delivery.queued", 0);
     if (how == ONE_ATTEMPT)
         app.set("delivery.attempts", 1);
     if (how == SLOW_RETRY)

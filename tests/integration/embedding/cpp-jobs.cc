@@ -82,6 +82,7 @@ static void ids_convert_to_text_and_back()
 static void errors_say_what_to_do()
 {
     lambdainvoke::engine jobs{ lambdainvoke::storage() };
+    jobs.set("failed.events", 10);
     li_function_spec raw = LI_FUNCTION_SPEC_INIT;
     raw.flags = LI_FUNCTION_RAW;
     jobs.function("mail", [](std::string_view) {});
