@@ -158,8 +158,14 @@ static void a_job_queue_has_its_own_defaults()
     moved.advance(30 * 24h);
     assert(n_runs == 25);
     assert(moved.failed().at(0).error_type == "std::range_error");
-    assert(moved.function_spec().timeout_ms == LI_JOBS_TIMEOUT_MS);
-    assert(lambdainvoke::engine().function_spec().timeout_ms == 3000);
+    const auto tell_timeout = [](std::string_view, lambdainvoke::context &job) {
+        return std::to_string(job.remaining().count());
+    };
+    moved.function("told", tell_timeout, moved.function_spec());
+    assert(moved.invoke("told") == std::to_string(LI_JOBS_TIMEOUT_MS));
+    lambdainvoke::engine plain;
+    plain.function("told", tell_timeout, plain.function_spec());
+    assert(plain.invoke("told") == "3000");
     assert(warnings.size() == 27); /* each attempt, the job's end, and that it is kept */
     assert(warnings[0].find("HTTP 503") != std::string::npos);
 }
