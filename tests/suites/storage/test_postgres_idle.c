@@ -132,8 +132,9 @@ static const struct {
     { "REVOKE SELECT ON pg_stat_activity FROM PUBLIC", "permission denied for view pg_stat_activity", 0 },
     { "REVOKE SELECT ON pg_stat_activity FROM PUBLIC", "permission denied for view pg_stat_activity", 10001 },
     { "REVOKE SELECT ON lambdainvoke.idempotency, lambdainvoke.meta FROM limited", "permission denied for table", 0 },
-    { "ALTER TABLE lambdainvoke.meta ENABLE ROW LEVEL SECURITY; "
-      "CREATE POLICY slow ON lambdainvoke.meta USING (pg_sleep(60)::text = '')",
+    { "ALTER TABLE lambdainvoke.idempotency ENABLE ROW LEVEL SECURITY; "
+      "INSERT INTO lambdainvoke.idempotency VALUES (1, 'k', gen_random_uuid(), 9000000000000); "
+      "CREATE POLICY slow ON lambdainvoke.idempotency USING (pg_sleep(60)::text = '')",
       "statement timeout", 0 },
 };
 
