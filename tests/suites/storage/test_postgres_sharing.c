@@ -184,6 +184,7 @@ START_TEST(test_a_failure_that_was_forgotten_is_not_reported_as_a_success)
 
     one.fails = 1;
     open_worker(&one, LOOP);
+    OK(li_config_set(one.engine, "failed.events", 0, &why)); /* a kept job would not be forgotten */
     set_retries(&one, 0);
     open_on(&sender, NULL);
     id = send_after(&sender, 0);
