@@ -57,6 +57,7 @@ def environment(home):
     tools = [path for path in tools if path.is_dir()]
     return {
         "PATH": os.pathsep.join([*map(str, tools[:3]), os.environ["PATH"], *map(str, tools[3:])]),
+        "MONGOC_DISABLE_SHM": "1",  # or the file of a killed process makes the next one with its ID print a warning
         "HOME": str(home), "LANG": "C.UTF-8", "TZ": "UTC", "VENV": str(VENV), "BUILD": str(BUILD), "AWS_PAGER": "", "AWS_EC2_METADATA_DISABLED": "true",
         "SAM_CLI_TELEMETRY": "0", "CHECKPOINT_DISABLE": "1", "PYTHONDONTWRITEBYTECODE": "1",
         "PKG_CONFIG_PATH": str(PREFIX / "lib/pkgconfig"), "LD_LIBRARY_PATH": str(PREFIX / "lib"), "MANPATH": f"{PREFIX}/share/man:",
