@@ -78,8 +78,9 @@ typedef struct lii_workers_state {
     li_invocation *jobs_last;
     uint32_t n_wanted;
     uint32_t n_alive;    /* those who are away included */
-    uint32_t n_away;     /* in an abandoned handler, or one that waits for an answer */
-    uint32_t n_stuck;    /* in an abandoned handler */
+    uint32_t n_away;     /* in a handler that has timed out, or one that waits for an answer */
+    uint32_t n_stuck;    /* in a handler that has timed out */
+    uint32_t n_overdue;  /* invocations, also simulated ones (environment/overdue.c) */
     uint32_t turn;       /* of jobs and timers */
     lii_thread *threads; /* allocated by li_engine_start */
     size_t n_threads;

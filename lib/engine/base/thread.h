@@ -90,7 +90,7 @@ int lii_inside(const li_engine *engine);
 /* ---- workers */
 
 enum { LII_THREAD_FREE = 0, LII_THREAD_ALIVE = 1, LII_THREAD_ENDED = 2 };
-/* Why a worker does not come for more work, and another has its place: its handler is abandoned, or waits for an answer. */
+/* Why a worker does not come for more work, and another has its place: its handler has timed out, or waits for an answer. */
 enum { LII_AWAY_STUCK = 1, LII_AWAY_WAITS = 2 };
 
 /* What a worker runs, and until when (environment/watch.c). */

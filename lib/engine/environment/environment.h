@@ -163,6 +163,17 @@ int lii_worker_step_aside(const li_engine *for_whom);
 void lii_worker_come_back(void);
 int lii_worker_is_alone_locked(li_engine *engine, uint64_t now_ns); /* no other can work, and nothing else is due */
 
+/* ---- overdue.c: attempts that last until their handlers return. Call the others only if lii_overdue_applies */
+
+int lii_overdue_applies(const li_invocation *invocation);
+uint64_t lii_overdue_limit_ns(const li_invocation *invocation); /* when it is abandoned after all; LI_NEVER: it has a key or an order */
+void lii_overdue_begin_locked(li_invocation *invocation);
+void lii_overdue_end_locked(li_invocation *invocation);         /* for any invocation */
+void lii_overdue_report(li_invocation *invocation);             /* logs the timeout */
+int lii_overdue_keep_lease(const li_invocation *invocation);    /* 0: the queue has failed, so call it again soon */
+void lii_overdue_judge(li_invocation *invocation);              /* the handler has returned late: its result stands, or is a timeout */
+li_status lii_overdue_check(li_engine *engine, li_error *err);  /* LI_E_IO while any invocation of the engine is overdue */
+
 /* ---- watch.c: time-outs of handlers that run on workers */
 
 int lii_watch_is_free(const li_invocation *invocation); /* this is a worker, and no handler or batch is under way on it */
@@ -173,7 +184,7 @@ void lii_watch_batch_begin(lii_thread *worker, uint64_t now_ns); /* if a handler
 void lii_watch_batch_end(lii_thread *worker);
 void lii_watch_late(li_invocation *invocation, int32_t verdict); /* the handler of an abandoned invocation is back */
 uint64_t lii_watch_first_due(const li_engine *engine, uint64_t now_ns); /* LI_NEVER: nothing runs */
-int lii_watch_expire_locked(li_engine *engine, uint64_t now_ns); /* 1: it has abandoned a run or shared a batch, with the lock open */
+int lii_watch_expire_locked(li_engine *engine, uint64_t now_ns); /* 1: it has acted on a run or a batch, with the lock open */
 
 /* ---- environments in slots */
 

@@ -142,18 +142,28 @@ static LII_COLD int go_polling(li_invocation *inv)
     return 0;
 }
 
-/* Done, with simulated time to pass first. 1: no memory for the timer, or nobody could wait: it is ready now. */
+/* When the handler's time is up. A batch whose attempt lasts may have restarted its timeout. */
+static uint64_t timeout_end_ns(const li_invocation *inv)
+{
+    return lii_overdue_applies(inv) ? inv->deadline_ns : inv->start_ns + inv->code->timeout_ns;
+}
+
+static uint64_t earlier(uint64_t a_ns, uint64_t b_ns)
+{
+    return a_ns < b_ns ? a_ns : b_ns;
+}
+
+/* The handler is done, and its simulated time has to pass first. Returns 1 if it is ready now, for lack of memory. */
 static LII_COLD int go_simulated(li_invocation *inv)
 {
     li_engine *engine = inv->engine;
-    uint64_t total = inv->simulated_ns, due;
+    uint64_t due_ns = earlier(inv->start_ns + inv->simulated_ns, timeout_end_ns(inv));
     int ready;
 
-    due = inv->start_ns + (total > inv->code->timeout_ns ? inv->code->timeout_ns : total);
     pthread_mutex_lock(&engine->lock);
     lii_env_leave_locked(inv->env);
     lii_invocation_move(inv, LII_INV_SIMULATED);
-    ready = lii_invocation_watch_locked(inv, due) != LI_OK;
+    ready = lii_invocation_watch_locked(inv, due_ns) != LI_OK;
     pthread_mutex_unlock(&engine->lock);
     return ready;
 }
@@ -203,6 +213,19 @@ static int is_asleep(const li_invocation *inv)
     return inv->engine->turns && atomic_load(&inv->has_answer) == LII_RESPONSE_GIVEN && inv->response == inv->engine->turns->asleep;
 }
 
+/* The handler has returned after its timeout, and nothing has abandoned it. The timekeeper has reported one on a worker. */
+static LII_COLD void end_late(li_invocation *inv)
+{
+    if (!lii_overdue_applies(inv)) {
+        inv->answer_kind = LII_ANSWER_TIMEOUT;
+        inv->end_ns = inv->start_ns + inv->code->timeout_ns;
+        return;
+    }
+    if (!inv->is_on_worker)
+        lii_overdue_report(inv);
+    lii_overdue_judge(inv);
+}
+
 static int go_on(li_invocation *inv, int32_t verdict);
 
 int lii_invocation_returned(li_invocation *inv, int32_t verdict)
@@ -227,10 +250,8 @@ int lii_invocation_returned(li_invocation *inv, int32_t verdict)
             return go_simulated(inv);
         inv->end_ns = inv->start_ns + inv->simulated_ns;
     }
-    if (inv->end_ns - inv->start_ns > inv->code->timeout_ns && !lii_parent_call_of(inv)) {
-        inv->answer_kind = LII_ANSWER_TIMEOUT;
-        inv->end_ns = inv->start_ns + inv->code->timeout_ns;
-    }
+    if (inv->end_ns > timeout_end_ns(inv) && !lii_parent_call_of(inv))
+        end_late(inv);
     return 1;
 }
 
@@ -254,6 +275,7 @@ static LII_COLD int begin_turn(li_invocation *inv, int32_t *verdict)
     if (!inv->engine->turns)
         return 0;
     inv->header.function_failures = LII_TURNS;
+    inv->is_turn = 1;
     li_invocation_get_request_id(inv);   /* it has its text from now on */
     *verdict = inv->engine->turns->begin(inv, inv->lane != NULL, &inv->payload, &inv->payload_len, &context, inv->id_text);
     inv->client_context = context.ptr;
@@ -565,19 +587,48 @@ static LII_COLD void complete_pending_locked(li_invocation *inv)
     lii_invocation_finish(inv);
 }
 
-/* The simulated duration is over, or has reached the timeout. In that case the rest of it keeps the environment busy. */
-static LII_COLD void end_simulated_locked(li_invocation *inv)
+/* The simulated handler has returned. */
+static LII_COLD void finish_simulated_locked(li_invocation *inv)
+{
+    inv->end_ns = inv->start_ns + inv->simulated_ns;
+    if (inv->is_overdue)
+        lii_overdue_judge(inv);
+    lii_overdue_end_locked(inv);
+    pthread_mutex_unlock(&inv->engine->lock);
+    settle_and_tell(inv);
+    lii_invocation_finish(inv);
+}
+
+/* The simulated handler has reached its timeout, and its attempt goes on. */
+static LII_COLD void await_simulated_locked(li_invocation *inv)
 {
     li_engine *engine = inv->engine;
 
-    if (inv->simulated_ns <= inv->code->timeout_ns) {
-        inv->end_ns = inv->start_ns + inv->simulated_ns;
-        pthread_mutex_unlock(&engine->lock);
-        settle_and_tell(inv);
-        lii_invocation_finish(inv);
+    lii_overdue_begin_locked(inv);
+    pthread_mutex_unlock(&engine->lock);
+    lii_overdue_report(inv);
+    lii_overdue_keep_lease(inv);
+    pthread_mutex_lock(&engine->lock);
+    /* This cannot fail, because the heap had a place for it a moment ago. */
+    lii_invocation_watch_locked(inv, earlier(inv->start_ns + inv->simulated_ns, lii_overdue_limit_ns(inv)));
+    pthread_mutex_unlock(&engine->lock);
+}
+
+/* The simulated duration is over, or has reached a limit. If it is abandoned there, its rest keeps the environment busy. */
+static LII_COLD void end_simulated_locked(li_invocation *inv)
+{
+    li_engine *engine = inv->engine;
+    uint64_t limit_ns = inv->is_overdue ? lii_overdue_limit_ns(inv) : timeout_end_ns(inv);
+
+    if (inv->start_ns + inv->simulated_ns <= limit_ns) {
+        finish_simulated_locked(inv);
         return;
     }
-    lii_timeout_begin_locked(inv, inv->start_ns + inv->code->timeout_ns);
+    if (!inv->is_overdue && lii_overdue_applies(inv)) {
+        await_simulated_locked(inv);
+        return;
+    }
+    lii_timeout_begin_locked(inv, limit_ns);
     pthread_mutex_unlock(&engine->lock);
     lii_timeout_report(inv);
     pthread_mutex_lock(&engine->lock);
@@ -671,6 +722,7 @@ LII_COLD int lii_fault_runs(li_invocation *inv, int32_t *verdict)
     case LII_DO_TIMEOUT:         /* past its time-out on whichever clock: it ends there, and nobody waits on a thread */
         *verdict = LI_DONE;
         inv->simulated_ns += inv->code->timeout_ns + 1;
+        atomic_store(&inv->was_told, 1); /* the handler has not run, so this is no late success */
         return 1;
     default:                     /* slow: entered, and so much longer */
         li_invocation_simulate(inv, fault.duration_ns);

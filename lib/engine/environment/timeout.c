@@ -1,5 +1,5 @@
 /* timeout.c - an invocation times out while its handler goes on. run.c calls this for a pending or simulated handler, and
- * watch.c for one that runs on a worker.
+ * watch.c for one that runs on a worker. Where overdue.c applies, that happens only at the end of its wait.
  *
  * The owner gets the timeout at once. The handler keeps its invocation and its execution environment until it has
  * returned and, if it is pending, has responded. Those two and the report can come in any order. A worker waits for the
@@ -11,6 +11,7 @@
 
 LII_COLD void lii_timeout_begin_locked(li_invocation *inv, uint64_t end_ns)
 {
+    lii_overdue_end_locked(inv);
     lii_invocation_move(inv, LII_INV_ABANDONED);
     atomic_store(&inv->is_cancelled, 1);
     inv->end_ns = end_ns;

@@ -1,8 +1,10 @@
 /* watch.c - handlers on worker threads, watched for their deadlines without a lock.
  *
  * A worker says in its own words what it runs and until when; the timekeeper reads them. Who ends the run is settled by one
- * compare and exchange of the state, from running to idle by the worker or to abandoned by the timekeeper. A state carries
- * the number of its run, so that the timekeeper never takes one run for the next. */
+ * compare and exchange of the state, from running to idle by the worker or to another state by the timekeeper. A state carries
+ * the number of its run, so that the timekeeper never takes one run for the next.
+ *
+ * At the deadline, the timekeeper replaces the worker. The run is then overdue (overdue.c), or else abandoned (timeout.c). */
 #include "engine/base/timers.h"
 #include "engine/environment/environment.h"
 
@@ -10,9 +12,11 @@
 
 enum { RUN = 8 };                /* a state is run number * RUN + one of these */
 enum { IDLE = 0, RUNNING = 1, ABANDONED = 2, BETWEEN = 3 };    /* BETWEEN two runs of a turn */
-enum { SHARING = 4 };            /* it runs, and the timekeeper is giving back the rest of its batch */
+enum { VISITED = 4 };            /* it runs, and its worker must not go on before the timekeeper is done with it */
+enum { OVERDUE = 5 };            /* it runs, and due_ns is the timekeeper's next look */
 
 #define SHARE_NS (10 * LI_MS_NS) /* a batch is sized to take a small part of this */
+#define EXTEND_AGAIN_NS (5 * LI_SECOND_NS)
 
 static void wake_keeper_by(li_engine *engine, uint64_t due_ns)
 {
@@ -61,15 +65,28 @@ static int end_run(lii_thread *worker, int goes_on)
                                                    memory_order_acq_rel, memory_order_acquire);
 }
 
-/* The timekeeper has changed the state, which it does only under the lock. */
-static LII_COLD int end_run_after_keeper(lii_thread *worker, int goes_on)
+/* The handler that had timed out has returned, so its worker counts again. */
+static LII_COLD void come_back_locked(lii_thread *worker, const li_invocation *inv)
+{
+    lii_worker_away_locked(worker, LII_AWAY_STUCK, 0);
+    worker->engine->locked.workers.n_stuck--;
+    inv->function->locked.n_stuck--;
+}
+
+/* The timekeeper has changed the state, which it does only under the lock. An overdue run ends like any other. */
+static LII_COLD int end_run_after_keeper(lii_thread *worker, li_invocation *inv, int goes_on)
 {
     li_engine *engine = worker->engine;
     int has_ended;
 
     pthread_mutex_lock(&engine->lock);
-    while (atomic_load(&worker->watch.state) % RUN == SHARING)
+    while (atomic_load(&worker->watch.state) % RUN == VISITED)
         pthread_cond_wait(&engine->changed, &engine->lock);
+    if (atomic_load(&worker->watch.state) % RUN == OVERDUE) {
+        lii_overdue_end_locked(inv);
+        come_back_locked(worker, inv);
+        atomic_fetch_sub(&worker->watch.state, OVERDUE - RUNNING);
+    }
     has_ended = end_run(worker, goes_on);
     pthread_mutex_unlock(&engine->lock);
     return has_ended;
@@ -80,30 +97,45 @@ int lii_watch_end(li_invocation *inv, int goes_on)
     lii_thread *worker = worker_of(inv);
 
     inv->watched = 0;
-    return end_run(worker, goes_on) || end_run_after_keeper(worker, goes_on);
+    return end_run(worker, goes_on) || end_run_after_keeper(worker, inv, goes_on);
+}
+
+/* The timekeeper must leave the run alone before its loan is read. An abandoned run stays watched, so that the return of its
+ * handler finds it. */
+int lii_invocation_restart_timeout(li_invocation *inv)
+{
+    int was_watched;
+    int was_told = 0;
+
+    if (!inv->engine->keeps_work || lii_current(inv->engine) != inv)
+        return 0;
+    was_watched = inv->watched;
+    if (was_watched && !lii_watch_end(inv, 0)) {
+        inv->watched = 1;
+        return 1;
+    }
+    if (lii_overdue_applies(inv)) {
+        was_told = atomic_exchange(&inv->was_told, 0);
+        inv->deadline_ns = lii_now_ns(inv->engine) + inv->lead_ns + inv->simulated_ns + inv->code->timeout_ns;
+    }
+    if (was_watched)
+        lii_watch_begin(inv, 1);
+    return was_told;
 }
 
 LII_COLD void lii_watch_late(li_invocation *inv, int32_t verdict)
 {
-    li_engine *engine = inv->engine;
-
-    pthread_mutex_lock(&engine->lock);
-    while (inv->is_telling)
-        pthread_cond_wait(&engine->changed, &engine->lock);
-    lii_worker_away_locked(lii_self, LII_AWAY_STUCK, 0);
-    engine->locked.workers.n_stuck--;
-    inv->function->locked.n_stuck--;
+    pthread_mutex_lock(&inv->engine->lock);
+    come_back_locked(lii_self, inv);
     atomic_fetch_sub(&lii_self->watch.state, ABANDONED - IDLE); /* or its next batch would not be watched */
     lii_timeout_returned_locked(inv, verdict);
 }
 
-/* Reports the timeout of a handler that still runs, and replaces its worker. Unlocks the engine meanwhile. */
-static LII_COLD void abandon_locked(lii_thread *worker, li_invocation *inv)
+/* Replaces a worker whose handler has timed out, and gives its other events back. Unlocks the engine meanwhile. */
+static LII_COLD void replace_worker_locked(lii_thread *worker, const li_invocation *inv)
 {
     li_engine *engine = inv->engine;
 
-    lii_timeout_begin_locked(inv, inv->deadline_ns);
-    inv->is_telling = 1;
     lii_watch_batch_end(worker);
     lii_worker_away_locked(worker, LII_AWAY_STUCK, 1);
     engine->locked.workers.n_stuck++;
@@ -112,11 +144,63 @@ static LII_COLD void abandon_locked(lii_thread *worker, li_invocation *inv)
     engine->slot_users->stuck_locked(worker);
     pthread_mutex_unlock(&engine->lock);
     engine->slot_users->stuck(worker);
-    lii_timeout_report(inv);
     pthread_mutex_lock(&engine->lock);
-    inv->is_telling = 0;
+}
+
+/* Reports the timeout of a handler that still runs. Unlocks the engine meanwhile. */
+static LII_COLD void abandon_locked(lii_thread *worker, li_invocation *inv, uint64_t now_ns)
+{
+    int was_overdue = inv->is_overdue;
+
+    lii_timeout_begin_locked(inv, was_overdue ? now_ns : inv->deadline_ns);
+    if (!was_overdue)
+        replace_worker_locked(worker, inv);
+    pthread_mutex_unlock(&inv->engine->lock);
+    lii_timeout_report(inv);
+    pthread_mutex_lock(&inv->engine->lock);
+}
+
+/* Lets the attempt go on, and sets the time of the next look. Unlocks the engine meanwhile. */
+static LII_COLD void await_handler_locked(lii_thread *worker, li_invocation *inv, uint64_t now_ns)
+{
+    int is_first_look = !inv->is_overdue;
+    int has_lease;
+
+    if (is_first_look) {
+        lii_overdue_begin_locked(inv);
+        replace_worker_locked(worker, inv);
+    }
+    pthread_mutex_unlock(&inv->engine->lock);
+    if (is_first_look)
+        lii_overdue_report(inv);
+    has_lease = lii_overdue_keep_lease(inv);
+    pthread_mutex_lock(&inv->engine->lock);
+    atomic_store(&worker->watch.due_ns, has_lease ? lii_overdue_limit_ns(inv) : now_ns + EXTEND_AGAIN_NS);
+}
+
+/* Acts on a run whose time has come. Returns 1 if the lock has been open. */
+static LII_COLD int expire_locked(li_engine *engine, lii_thread *worker, uint64_t now_ns)
+{
+    lii_watch *watch = &worker->watch;
+    unsigned long long state = atomic_load_explicit(&watch->state, memory_order_acquire);
+    unsigned long long run = state - state % RUN;
+    li_invocation *inv = atomic_load_explicit(&watch->invocation, memory_order_relaxed);
+    int is_in_handler = state % RUN == RUNNING || state % RUN == OVERDUE;
+    int awaits;
+
+    if (!is_in_handler || atomic_load_explicit(&watch->due_ns, memory_order_relaxed) > now_ns)
+        return 0;
+    if (!atomic_compare_exchange_strong_explicit(&watch->state, &state, run + VISITED, memory_order_acq_rel, memory_order_relaxed))
+        return 0;
+    awaits = lii_overdue_applies(inv) && now_ns < lii_overdue_limit_ns(inv);
+    if (awaits)
+        await_handler_locked(worker, inv, now_ns);
+    else
+        abandon_locked(worker, inv, now_ns);
+    atomic_store(&watch->state, run + (awaits ? OVERDUE : ABANDONED));
     pthread_cond_broadcast(&engine->changed);
     lii_jobs_refuse_locked(engine);
+    return 1;
 }
 
 void lii_watch_rest(void)
@@ -145,7 +229,7 @@ LII_COLD uint64_t lii_watch_first_due(const li_engine *engine, uint64_t now_ns)
             first = share;
         if (what == BETWEEN && due <= now_ns)
             due = now_ns + LI_MS_NS;
-        if (due < first && (what == RUNNING || what == BETWEEN))
+        if (due < first && (what == RUNNING || what == BETWEEN || what == OVERDUE))
             first = due;
     }
     return first;
@@ -179,7 +263,7 @@ static LII_COLD int share_locked(li_engine *engine, lii_thread *worker, uint64_t
         return 0;
     }
     state = atomic_load(&watch->state);
-    if (state % RUN != RUNNING || !atomic_compare_exchange_strong(&watch->state, &state, state - RUNNING + SHARING)) {
+    if (state % RUN != RUNNING || !atomic_compare_exchange_strong(&watch->state, &state, state - RUNNING + VISITED)) {
         atomic_store(&watch->share_ns, now_ns + SHARE_NS);
         return 0;
     }
@@ -194,21 +278,11 @@ static LII_COLD int share_locked(li_engine *engine, lii_thread *worker, uint64_t
 
 LII_COLD int lii_watch_expire_locked(li_engine *engine, uint64_t now_ns)
 {
-    size_t i;
+    for (size_t i = 0; i < engine->locked.workers.n_threads; i++) {
+        lii_thread *worker = &engine->locked.workers.threads[i];
 
-    for (i = 0; i < engine->locked.workers.n_threads; i++) {
-        lii_watch *watch = &engine->locked.workers.threads[i].watch;
-        unsigned long long state = atomic_load_explicit(&watch->state, memory_order_acquire);
-        li_invocation *inv = atomic_load_explicit(&watch->invocation, memory_order_relaxed);
-
-        if (share_locked(engine, &engine->locked.workers.threads[i], now_ns))
+        if (share_locked(engine, worker, now_ns) || expire_locked(engine, worker, now_ns))
             return 1;
-        if (state % RUN == RUNNING && atomic_load_explicit(&watch->due_ns, memory_order_relaxed) <= now_ns &&
-            atomic_compare_exchange_strong_explicit(&watch->state, &state, state - RUNNING + ABANDONED, memory_order_acq_rel,
-                                                    memory_order_relaxed)) {
-            abandon_locked(&engine->locked.workers.threads[i], inv);
-            return 1;
-        }
     }
     return 0;
 }

@@ -48,6 +48,7 @@ void lii_dated_follow(li_engine *engine);            /* does nothing unless lii_
 
 /* ---- attempt.c, attempt_fast.c */
 
+li_slice lii_tail_find(const char *tail, uint32_t len, uint16_t wanted); /* one of an event's extras; length 0: it has none */
 void lii_attempt_done(li_invocation *invocation);    /* on_settled of an event: again, or its end */
 
 /* Count one more start of the event, by this invocation. */
@@ -67,6 +68,8 @@ static inline void lii_attempt_begin(li_invocation *inv, lii_lane *lane, const l
     inv->lease_token = lease->token;
     inv->lease_payload = lease->payload;
     inv->lease_tail = lease->tail;
+    inv->is_turn = inv->header.function_failures == LII_TURNS;
+    inv->has_unique_key = inv->header.tail_len > 0 && lii_tail_find(lease->tail, inv->header.tail_len, LI_TAIL_UNIQUE_KEY).len > 0;
     inv->delay_ms = lease->header->tail_len > 0 ? lii_event_delay(lane->engine, lease) : 0;
     atomic_store_explicit(&inv->retry_after_ms, LII_RETRY_BY_POLICY, memory_order_relaxed);
     inv->on_settled = lii_attempt_done;
@@ -96,7 +99,6 @@ void lii_attempt_end(li_invocation *invocation);     /* end it as its condition 
 void lii_attempt_later(lii_lane *lane, uint64_t token, li_event_header *header, uint64_t due_ms); /* back into the queue until then */
 void lii_lane_throttled(lii_lane *lane);             /* no slot is free for its events */
 void lii_lease_lost(lii_lane *lane, const li_event_header *header); /* what was done under it came too late (REL-17) */
-li_slice lii_tail_find(const char *tail, uint32_t len, uint16_t wanted); /* one of an event's extras; length 0: it has none */
 /* 1: a fault delivers the event again after *delay_ms, so its success is not recorded. */
 int lii_fault_duplicates(const lii_lane *lane, const li_event_header *header, uint64_t *delay_ms);
 

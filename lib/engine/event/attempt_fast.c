@@ -200,7 +200,7 @@ static int has_plain_tail(const lii_lane *lane, const li_lease *lease)
 static int may_run_again(const li_invocation *inv)
 {
     return atomic_load_explicit(&inv->retry_after_ms, memory_order_relaxed) != LII_RETRY_BY_POLICY ||
-           atomic_load_explicit(&inv->is_cancelled, memory_order_relaxed) || (inv->response && lii_answer_names_failed_records(inv));
+           atomic_load_explicit(&inv->was_told, memory_order_relaxed) || (inv->response && lii_answer_names_failed_records(inv));
 }
 
 /* 0: this one needs the general way from its start. */

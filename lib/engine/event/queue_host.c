@@ -119,6 +119,8 @@ LII_COLD li_status li_engine_check_backends(li_engine *engine, li_error *err)
     if (status == LI_OK)
         status = lii_stalls_check(engine, err);
     if (status == LI_OK)
+        status = lii_overdue_check(engine, err);
+    if (status == LI_OK)
         status = lii_kept_check(engine, err);
     if (status == LI_OK)
         status = lii_dead_letters_check(engine, err);

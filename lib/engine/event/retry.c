@@ -189,7 +189,7 @@ static li_status wish(li_invocation *inv, uint64_t after_ms)
 {
     if (!inv->lane)
         return lii_loan_set_retry(inv, after_ms);
-    if (inv->header.function_failures == LII_TURNS)
+    if (inv->is_turn)
         return LI_E_STATE;
     atomic_store(&inv->retry_after_ms, after_ms);
     return LI_OK;

@@ -63,6 +63,10 @@ void lii_attachment_set(li_invocation *invocation, lii_attachment *attachment);
 /* Moves the error document of li_invocation_fail to out, and returns 1; 0 without one. -1: the result stands, or out is NULL. */
 int lii_invocation_take_failure(li_invocation *invocation, lii_buf *out);
 
+/* Gives a batch its whole timeout again, between two records on the handler's thread. Returns 1 if the last record's success is in
+ * doubt, because its handler was told of the timeout. It does nothing unless the attempt lasts until the handler returns. */
+int lii_invocation_restart_timeout(li_invocation *invocation);
+
 /* For a loan with awaits_handler, from the call of done on. The loan must stay until is_overrun has returned 0, or it is forgotten.
  * A pending handler may never respond, so it counts as ended 15 minutes after its timeout, which is Lambda's longest timeout. */
 int lii_loan_is_overrun(li_engine *engine, lii_loan *loan); /* its handler has timed out, and has not ended */

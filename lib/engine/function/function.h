@@ -199,6 +199,7 @@ struct li_function {
         uint64_t lent;               /* of a reservation that other engines share: how much of it is ours now */
         size_t n_claimed;            /* event/claim.c: events that threads are fetching from the queue */
         uint64_t n_stuck;            /* environment/watch.c: handlers that have timed out, and still hold their workers */
+        uint64_t n_overdue;          /* environment/overdue.c */
         uint64_t provisioned;        /* sum over versions */
         lii_attributes *annotations; /* NULL: none */
         int32_t is_paused;           /* its events wait */

@@ -260,19 +260,19 @@ static int stop_if_superseded(li_invocation *inv)
 
     if (!sharing->ops || !sharing->ops->is_superseded(sharing->self, inv->lease_token))
         return 0;
-    if (inv->header.function_failures == LII_TURNS)
+    if (inv->is_turn)
         return 0;
     atomic_store(&inv->is_cancelled, 1);
     return 1;
 }
 
 /* It reads the requests of other processes itself, because every worker may be in a handler. */
-int32_t li_invocation_is_cancelled(const li_invocation *inv)
+static int must_stop(li_invocation *inv)
 {
     if (atomic_load_explicit(&inv->is_cancelled, memory_order_relaxed))
         return 1;
     if (inv->lane && !lii_is_shut(inv->engine)) {
-        if (stop_if_superseded((li_invocation *)(uintptr_t)inv))
+        if (stop_if_superseded(inv))
             return 1;
         lii_catch_up(inv->engine);
         if (lii_is_cancelled(inv->engine, &inv->id))
@@ -281,6 +281,17 @@ int32_t li_invocation_is_cancelled(const li_invocation *inv)
     if (inv->engine->relay && relayed_remaining_ms(inv->engine) == 0)
         return 1;
     return lii_now_ns(inv->engine) + inv->simulated_ns > inv->deadline_ns;
+}
+
+/* A handler that was told to stop may give up, and still return LI_DONE (environment/overdue.c). */
+int32_t li_invocation_is_cancelled(const li_invocation *invocation)
+{
+    li_invocation *inv = (li_invocation *)(uintptr_t)invocation;
+
+    if (!must_stop(inv))
+        return 0;
+    atomic_store(&inv->was_told, 1);
+    return 1;
 }
 
 li_engine *li_invocation_get_engine(const li_invocation *inv)

@@ -12,6 +12,8 @@
  *   SETTLED     it is answered
  *   ABANDONED   it timed out, and the handler (or the declared rest of it) still goes on
  *
+ * Where an attempt lasts until its handler returns, it stays RUNNING or SIMULATED after its timeout (environment/overdue.c).
+ *
  * Only lii_invocation_move changes the state. Every thread but the handler's holds engine.lock for that. `guard` keeps the response
  * and the log from being written while a timeout reads them. Environments run invocations (environment/run.c); calls and events
  * are told of the end through `on_settled`. */
@@ -115,11 +117,15 @@ struct li_invocation {
     uint8_t watched;             /* by the timekeeper, while the handler runs */
     uint8_t is_on_worker;        /* of a threaded engine: a time-out is told while the handler runs */
     uint8_t delivery;            /* LII_DELIVERY_*; set only while the engine explores */
+    uint8_t is_turn;             /* of a durable execution. A handler reads this instead of the header, which a timeout changes */
+    uint8_t has_unique_key;      /* of an event */
+    uint8_t is_overdue;          /* engine.lock */
     uint32_t deferral;           /* LII_DEFERRAL_*; engine.lock once run has returned */
     uint32_t attempt;
     atomic_uint state;           /* LII_INV_*; changes under engine.lock except by the running thread */
     atomic_uint refs;            /* LII_REFS_OWN as long as the engine has it, and one for each retain */
     atomic_int is_cancelled;
+    atomic_int was_told;         /* li_invocation_is_cancelled has returned 1 */
     atomic_int has_answer;       /* LII_RESPONSE_* */
     int32_t exit_status;
     atomic_int guard;            /* response and log, against a time-out while the handler runs */
@@ -136,7 +142,6 @@ struct li_invocation {
     size_t response_len;
     lii_lane *lane;              /* of an event */
     int32_t last_path;           /* LII_PATH_*: its last run did nothing but what that way and a handler can */
-    int32_t is_telling;          /* engine.lock: the timekeeper tells its time-out; its worker waits for that */
     int32_t awaits_response;     /* engine.lock: it is abandoned, and only its late response is missing */
     li_queue_pin pin;
     int32_t is_pinned;           /* the queue keeps the bytes of the lease for the handler that overran */
@@ -249,6 +254,7 @@ static inline void lii_invocation_prepare(li_invocation *inv, const char *payloa
     inv->attempt = 1;
     lii_invocation_move(inv, LII_INV_RUNNING);
     atomic_store_explicit(&inv->is_cancelled, 0, memory_order_relaxed);
+    atomic_store_explicit(&inv->was_told, 0, memory_order_relaxed);
     atomic_store_explicit(&inv->has_answer, LII_RESPONSE_NONE, memory_order_relaxed);
     inv->on_settled = NULL;
     inv->simulated_ns = 0;

@@ -45,7 +45,7 @@ int lii_invocation_can_retry(li_invocation *inv)
     int is_of_consumer;
 
     if (inv->lane)
-        return inv->header.function_failures != LII_TURNS;
+        return !inv->is_turn;
     if (call)
         return call->can_retry;
     loan = lii_loan_lock(inv);
