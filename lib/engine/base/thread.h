@@ -41,6 +41,7 @@ typedef struct lii_visits {
     uint32_t n_accepting;        /* on_accepted callbacks that are running on this thread */
     uint64_t telling;            /* the serial of the engine whose journal listener runs, under the journal's lock; or 0 */
     uint64_t polled;             /* the serial of the engine that this thread has last polled; or 0 */
+    li_id taken;                 /* the invocation that this thread has last got in poll mode; or all zero */
     lii_visit ring[LII_VISITS];
 } lii_visits;
 

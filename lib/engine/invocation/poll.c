@@ -167,8 +167,10 @@ static li_status find_locked(li_engine *engine, const char *name, size_t name_le
     return LI_OK;
 }
 
+/* The calling thread gets the invocation, so its sends count as those of the handler (event/follow.c). */
 static void note_start(li_invocation *inv)
 {
+    lii_entered.taken = inv->id;
     lii_journal(inv->engine, LI_STEP_START, &inv->id, inv->function->name, inv->attempt, "poll");
 }
 
@@ -250,6 +252,7 @@ static void unlink_locked(li_engine *engine, lii_taker *taker)
 static void tell(li_engine *engine, lii_taker *taker, li_invocation *inv)
 {
     const lii_taker told = *taker;
+    const li_id taken_before = lii_entered.taken;
     int was_telling = is_telling;
 
     lii_free(&engine->allocator, taker);
@@ -258,6 +261,7 @@ static void tell(li_engine *engine, lii_taker *taker, li_invocation *inv)
     is_telling = 1;
     told.taken(told.user, inv);
     is_telling = was_telling;
+    lii_entered.taken = taken_before;
 }
 
 LII_COLD void lii_poll_hand_over_locked(li_invocation *inv)
@@ -458,6 +462,7 @@ li_status li_next(li_engine *engine, const char *name, size_t name_len, uint64_t
     lii_note_running(engine, LII_HAS_HANDLERS);
     if (!name)
         lii_poll_want_any(engine);
+    lii_entered.taken = (li_id){ { 0 } };
     for (;;) {
         while (may_step && lii_step(engine)) {
         }
