@@ -90,7 +90,8 @@ LI_API li_status li_sqlite_options_init(li_sqlite_options *options, size_t size)
 LI_API li_status li_sqlite_open(const li_sqlite_options *options, li_queue *queue, li_store *store, li_error *err);
 
 /* Turn each row that any process commits to the table lambdainvoke_outbox of another SQLite database into exactly one event, and delete the
- * row. The table is created if it is missing. A row has a function, and optionally a payload, a run_at in Unix seconds and a unique_key. An
+ * row. The table is created if it is missing. A row has a function, and optionally a payload, a run_at in Unix seconds and a unique_key.
+ * A 1 in the column replaces, which a table may lack, stands for LI_INVOKE_REPLACE. An
  * invalid row stays, with the reason in its column error. If only its function is missing, it is queued once that exists.
  * The engine reads the table while it runs, until it
  * is freed. On Linux it does so after each commit and at least every 250 ms, and starts a helper thread for inotify, also in driven mode. Without

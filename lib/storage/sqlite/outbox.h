@@ -25,6 +25,7 @@ typedef struct lii_outbox_row {
     li_slice payload;
     li_slice unique_key;
     double run_at; /* Unix seconds; 0: now; negative: invalid */
+    int replaces;  /* 0 or 1; negative: invalid */
     li_store_change receipt;
     int is_queued;
     int is_large;   /* it could not be loaded, so only its ID is known, and it is the batch's only row */

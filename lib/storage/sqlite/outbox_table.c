@@ -6,15 +6,23 @@
 #define CLAIM_IS_OURS "claim BETWEEN ?1 AND ?1 || 'g'" /* the queue's ID, and then any hexadecimal digits */
 #define NEW_ROWS "FROM lambdainvoke_outbox WHERE error IS NULL AND claim IS NULL ORDER BY id LIMIT ?2"
 #define CLAIMED_ROWS \
-    "FROM lambdainvoke_outbox WHERE id IN " \
+    "FROM lambdainvoke_outbox AS claimed WHERE id IN " \
     "(SELECT id FROM lambdainvoke_outbox WHERE error IS NULL AND " CLAIM_IS_OURS " LIMIT ?2) ORDER BY id LIMIT ?2"
+
+/* The column replaces of the row `claimed`, as in lii_outbox_row. The application may add that column at any time, or never.
+ * In a table without it, the name refers to the enclosing query, where it is NULL. Only an integer is loaded. */
+#define REPLACES \
+    "(SELECT (SELECT CASE typeof(replaces) WHEN 'null' THEN 0 WHEN 'integer' THEN " \
+    "CASE WHEN replaces IN (0, 1) THEN replaces ELSE -1 END ELSE -1 END " \
+    "FROM lambdainvoke_outbox WHERE id = claimed.id) FROM (SELECT NULL AS replaces))"
 
 /* EXTRA makes a commit durable with a rollback journal too: a deleted row must not return after its receipt is gone. The index
  * keeps invalid rows and a backlog from slowing each poll down. */
 static const char outbox_schema[] =
     "PRAGMA synchronous = EXTRA; " LII_SQ_FULL_FSYNC ";"
     "CREATE TABLE IF NOT EXISTS lambdainvoke_outbox("
-    "id INTEGER PRIMARY KEY, function TEXT NOT NULL, payload TEXT, run_at REAL, unique_key TEXT, error TEXT, claim TEXT);"
+    "id INTEGER PRIMARY KEY, function TEXT NOT NULL, payload TEXT, run_at REAL, unique_key TEXT, error TEXT, claim TEXT, "
+    "replaces INTEGER);"
     "SELECT id, function, payload, run_at, unique_key, error, claim FROM lambdainvoke_outbox LIMIT 0;"
     "CREATE INDEX IF NOT EXISTS lambdainvoke_outbox_claim ON lambdainvoke_outbox(claim) WHERE error IS NULL";
 
@@ -245,6 +253,7 @@ static int copy_row(lii_outbox *box, sqlite3_stmt *st, lii_outbox_row *row)
     *row = (lii_outbox_row){ .id = sqlite3_column_int64(st, 0), .run_at = -1, .error = LI_ERROR_INIT };
     if (time_type != SQLITE_TEXT && time_type != SQLITE_BLOB)
         row->run_at = sqlite3_column_double(st, 1);
+    row->replaces = sqlite3_column_int(st, 6);
     return copy_column(box, st, 2, &row->claim) && copy_column(box, st, 3, &row->function) &&
            copy_column(box, st, 4, &row->payload) && copy_column(box, st, 5, &row->unique_key);
 }
@@ -267,8 +276,8 @@ static int read_large_row(lii_outbox *box, const char *select_id)
 li_status lii_outbox_read(lii_outbox *box, li_error *err)
 {
     sqlite3_stmt *st;
-    int rc = prepare_with(box, "SELECT id, run_at, claim, function, payload, unique_key " CLAIMED_ROWS, LII_OUTBOX_ROWS,
-                          &st);
+    int rc = prepare_with(box, "SELECT id, run_at, claim, function, payload, unique_key, " REPLACES " " CLAIMED_ROWS,
+                          LII_OUTBOX_ROWS, &st);
     int has_memory = 1;
     int usual_limit;
 

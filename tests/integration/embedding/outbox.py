@@ -196,6 +196,29 @@ class WalAndLoop(unittest.TestCase):
         self.finish(self.start(), [3])
         self.assertEqual(self.stored("event"), 1)
 
+    def replace(self, payload: int, key: str | None, replaces: object = 1) -> None:
+        sql = "INSERT INTO lambdainvoke_outbox(function, payload, unique_key, replaces) VALUES('job', ?, ?, ?)"
+        self.app.execute(sql, (payload, key, replaces))
+
+    def test_a_row_replaces_the_job_with_its_key(self) -> None:
+        self.insert(1, run_at=time.time() + 3600, key="a")
+        self.replace(2, "a", 0)
+        self.replace(3, "a")
+        for key, replaces in (None, 1), ("b", 2), ("b", "yes"), ("b", bytes(11 << 20)):
+            self.replace(4, key, replaces)
+        self.finish(self.start(), [3])
+        self.assertEqual(self.stored("event"), 0)
+        self.assertEqual((self.rows("error LIKE '%unique_key'"), self.rows("error LIKE 'replaces must%'")), (1, 3))
+
+    def test_a_table_without_the_column_replaces_works_and_can_get_it_at_any_time(self) -> None:
+        self.app.execute("ALTER TABLE lambdainvoke_outbox DROP replaces")
+        worker = self.start()
+        self.insert(1, run_at=time.time() + 3600, key="a")
+        wait_until("an empty outbox", lambda: self.rows() == 0)
+        self.app.execute("ALTER TABLE lambdainvoke_outbox ADD COLUMN replaces INTEGER")
+        self.replace(2, "a")
+        self.finish(worker, [2])
+
     def test_rows_wait_for_a_full_queue(self) -> None:
         self.insert(0, run_at=time.time() + 3600)
         for n in range(30):
