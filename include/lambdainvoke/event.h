@@ -70,6 +70,11 @@ LI_API li_status li_event_request_init(li_event_request *request, size_t size);
  * With a key: LI_E_BUSY the first event is being accepted just now (with a unique key, li_invoke_event waits for that, except inside
  * on_accepted); LI_E_FULL limits.idempotency_keys; LI_E_NOTSUP a durable or shared queue lacks LI_QUEUE_UNIQUE_KEYS.
  *
+ * A handler's send under the unique key of its own event is no duplicate. The new event takes over the key, and starts when its sender has
+ * ended for good. The sender keeps its retries, and what it sends under the key after that is a duplicate of the new event. The sender is the
+ * event whose handler runs on the calling thread, or which that thread has last got from li_next. On any other thread, set options.sender.
+ * LI_E_NOTSUP the queue lacks the method replace, take_id or get.
+ *
  * With the flag LI_INVOKE_REPLACE and a unique_key, the newer event wins. If the first event waits, it keeps its ID, gets the new
  * payload and time, and begins its attempts anew; the call counts as a duplicate. If the first event runs, the new one is queued as its
  * successor, takes over the key, and does not start before that attempt has ended. The first event is then not retried, but dropped with

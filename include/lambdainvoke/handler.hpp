@@ -72,12 +72,15 @@ class context
     li_id send(std::string_view name, std::string_view payload = "{}", const send_options &options = {}) const
     {
         li_engine *owner = li_invocation_get_engine(invocation_);
-        return internal::sender::send(owner, internal::physical_name(owner, name), payload, options);
+        return internal::sender::send(owner, internal::physical_name(owner, name), payload,
+                                      internal::sender::sent_by(invocation_, options));
     }
     /* Queues all these events or none, as engine::send_batch does. */
     size_t send_batch(std::vector<batch_entry> jobs) const
     {
         li_engine *owner = li_invocation_get_engine(invocation_);
+        for (batch_entry &job : jobs)
+            job.options = internal::sender::sent_by(invocation_, std::move(job.options));
         return internal::sender::send_batch(owner, internal::with_physical_names(owner, std::move(jobs)));
     }
     /* On a virtual clock, adds this time to the duration of the invocation. */

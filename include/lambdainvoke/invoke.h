@@ -32,10 +32,12 @@ typedef struct li_invoke_options {
                                 * LI_FUNCTION_PER_TENANT and refused for any other (LI_E_INVALID). {NULL, 0}: none */
     uint64_t delay_ms;         /* events: it is due after this long, at most 100 years. It excludes not_before_ms */
     li_slice unique_key;       /* events: 1 to LI_IDEMPOTENCY_KEY_MAX bytes; see li_event_submit. It excludes idempotency_key */
+    li_id sender;              /* events with a unique_key: the ID of the event whose handler sends this one; see li_event_submit. All zero:
+                                * the event that this thread is handling, if any */
 } li_invoke_options;
 #define LI_INVOKE_OPTIONS_INIT                                                                    \
     { sizeof(li_invoke_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u, { NULL, 0 }, 0, 0, 0u, 0u, { { 0 } }, { NULL, 0 }, \
-      0u, { NULL, 0 } }
+      0u, { NULL, 0 }, { { 0 } } }
 LI_API li_status li_invoke_options_init(li_invoke_options *options, size_t size);
 
 /* The answer, in the caller's storage. Initialise once, use for any number of calls (its memory is used again), end with

@@ -101,6 +101,13 @@ class send_options
         options_.flags |= LI_INVOKE_REPLACE;
         return *this;
     }
+    /* Names the job whose handler makes this send, so that a send under that job's own key runs after it. Only code that has
+     * neither the handler's thread nor its context needs this, such as the continuation of respond_later. */
+    send_options &sender(const li_id &job) noexcept
+    {
+        options_.sender = job;
+        return *this;
+    }
     send_options &idempotency_key(std::string key)
     {
         idempotency_key_ = std::move(key);
@@ -323,6 +330,14 @@ struct sender {
                                        const li_invoke_options &options) noexcept
     {
         return { sizeof(li_event_request), { name.data(), name.size() }, { payload.data(), payload.size() }, &options };
+    }
+
+    /* A context may be used on another thread than its handler's, where the engine cannot tell who sends. */
+    static send_options sent_by(li_invocation *invocation, send_options options)
+    {
+        if (options.unique_key_)
+            options.sender(parse_id(li_invocation_get_request_id(invocation)));
+        return options;
     }
 
     static li_id send(li_engine *owner, std::string_view name, std::string_view payload, const send_options &options)

@@ -46,7 +46,8 @@ enum {
     LI_TAIL_UNIQUE_KEY = 6,
     LI_TAIL_DATE = 7,            /* a uint64_t: the not_before_ms of an event that follows the wall clock */
     LI_TAIL_REPLACE = 8,         /* one byte, always the first entry: the event was sent with LI_INVOKE_REPLACE */
-    LI_TAIL_ORIGIN = 9           /* two uint64_t: the first_sent_ms and sequence of the failed job that this event retries */
+    LI_TAIL_ORIGIN = 9,          /* two uint64_t: the first_sent_ms and sequence of the failed job that this event retries */
+    LI_TAIL_SENDER = 10          /* a li_id: the event whose handler has sent this one, with a unique key. In a put, it is the first entry */
 };
 
 /* A leased event: header and bytes belong to the queue and stay where they are until ack, delay or release. */
@@ -155,6 +156,7 @@ typedef struct li_queue_host {
     /* Reports that the event with this ID has this unique key (the tail LI_TAIL_UNIQUE_KEY). A durable queue calls it from inside open for each
      * such event, and fails if it does not return LI_OK. A shared queue instead keeps the keys unique itself: it does not store an event whose
      * key is taken, and reports the event that has the key before it calls done. It must not be called with a lock that the queue's methods take.
+     * If the event that has the key is the new one's LI_TAIL_SENDER, a shared queue stores the new one, and holds it until the sender has ended.
      * May be NULL. */
     li_status (*unique_key)(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id);
     void *internal; /* for this library's own queues. A host of your own sets it to NULL */
@@ -312,7 +314,7 @@ typedef struct li_queue_ops {
     /* Store an event in place of a leased one, which has the same ID, lane and unique key. It counts as newly accepted, and has no error and no
      * lost starts. The results and done are as for put, and a crash leaves exactly one of the two. If done gets LI_OK, the lease has ended;
      * after any error it goes on. A durable queue with this method reports its unique keys in order of acceptance. NULL: LI_INVOKE_REPLACE
-     * fails with LI_E_NOTSUP. It needs take_id. */
+     * fails with LI_E_NOTSUP, and so does a handler's send under its own key. Both need take_id, and the second also needs get. */
     li_status (*replace)(void *self, uint64_t token, const li_queue_event *event, li_queue_done done, void *user, li_error *err);
 } li_queue_ops;
 

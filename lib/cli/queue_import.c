@@ -322,6 +322,8 @@ static int take_event(importer *m, lii_json_value event)
     size_t at, len, payload, tail, record;
     char id[LI_ID_TEXT_SIZE] = "";
     li_slice key;
+    li_slice sender;
+    int is_follower;
 
     memset(e, 0, sizeof *e);
     lii_json_text(lii_json_get(event, "requestId", 9), id, sizeof id - 1);
@@ -352,7 +354,9 @@ static int take_event(importer *m, lii_json_value event)
     }
     know_event(m, &e->header, 0);
     key = lii_tail_seek(m->bytes.data + tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY);
-    if (key.len > 0 && !claim_unique_key(m, e->header.lane, key))
+    sender = lii_tail_seek(m->bytes.data + tail, e->header.tail_len, LI_TAIL_SENDER);
+    is_follower = sender.len > 0 && is_known(m, LII_LINES_IMPORTED, sender); /* it may share its sender's key */
+    if (key.len > 0 && !claim_unique_key(m, e->header.lane, key) && !is_follower)
         m->n_skipped++;
     else
         m->n++;

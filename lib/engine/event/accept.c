@@ -175,14 +175,15 @@ static LII_COLD void add_tail(lii_buf *tails, uint16_t what, li_slice text, uint
 
 enum { TRACE_MAX = 4096 };
 
-/* Appends the event's optional fields: trace, tenant, delay, date and keys. The trace is stored so that all attempts share its root. */
-static LII_COLD li_status add_tails(lii_buf *tails, const li_invoke_options *o, int has_date, li_event_header *header)
+/* Appends the event's optional fields: sender, trace, tenant, delay, date and keys. The trace is stored so that all attempts share its root. */
+static LII_COLD li_status add_tails(lii_buf *tails, const li_invoke_options *o, li_slice sender, int has_date, li_event_header *header)
 {
     li_slice trace = lii_measured(o->trace);
     uint64_t delay_ms = header->due_ms - header->accepted_ms;
 
     if (o->flags & LI_INVOKE_REPLACE)
         add_tail(tails, LI_TAIL_REPLACE, LII_S("1"), &header->tail_len);
+    add_tail(tails, LI_TAIL_SENDER, sender, &header->tail_len);
     add_tail(tails, LI_TAIL_TRACE, trace.len > TRACE_MAX ? lii_piece(NULL, 0) : trace, &header->tail_len);
     add_tail(tails, LI_TAIL_TENANT, lii_measured(o->tenant), &header->tail_len);
     if (delay_ms > 0)
@@ -407,7 +408,7 @@ static li_status check_request(submission *s, const li_event_request *given, siz
     event->payload = payload;
     if (i == 0 || event->header.due_ms < s->a->due_ms)
         s->a->due_ms = event->header.due_ms;
-    if (has_tails(s->o) && add_tails(&s->tails, s->o, has_date, &event->header) != LI_OK)
+    if (has_tails(s->o) && add_tails(&s->tails, s->o, lii_sender_of(engine, s->o), has_date, &event->header) != LI_OK)
         return lii_no_memory(err, "an event");
     return LI_OK;
 }
@@ -519,6 +520,12 @@ static LII_COLD li_status call_queue_to_replace(submission *s, li_id *id, li_err
         return call_queue(s, err);
     if (id)
         *id = s->events[0].header.id;
+    add_tail(&s->tails, LI_TAIL_SENDER, a->replacement.sender, &s->events[0].header.tail_len); /* a follower stays one */
+    s->events[0].tail = s->tails.data;
+    if (s->tails.status != LI_OK) {
+        lii_replacement_undo(&a->replacement);
+        return lii_no_memory(err, "an event");
+    }
     lii_outage_begin_call(&engine->outages.queue, LII_ASYNC_PUT);
     status = engine->queue_ops.replace(engine->queue, a->replacement.token, s->events, queue_responded, a, err);
     if (status == LI_OK)

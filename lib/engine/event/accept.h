@@ -32,13 +32,20 @@ li_status lii_unique_key_restore(void *engine, uint32_t lane, const char *key, s
 void lii_unique_key_release(li_engine *engine, const li_id *id);    /* that event has ended */
 int lii_unique_key_find(const lii_lane *lane, li_slice key, li_id *id); /* 0: no event has it. The queue must not be shared */
 void lii_keys_free(li_engine *engine);
-/* After a send with LI_INVOKE_REPLACE, events can share a unique key. Each is then the successor of the one before. */
-int lii_key_is_replaced(li_engine *engine, const li_id *id);        /* it has a successor that was accepted */
+/* Events can share a unique key (replace.c, follow.c). Each is then the successor of the one before. */
+int lii_key_is_replaced(li_engine *engine, const li_event_header *header); /* it has an accepted successor that is no follower */
 /* These return 0 if the event has no such neighbour. */
 int lii_key_predecessor(li_engine *engine, const li_id *id, li_id *predecessor);
 int lii_key_successor(li_engine *engine, const li_id *id, li_id *successor);
 int lii_key_is_held(li_engine *engine, const li_id *id);            /* it was due, and was put back for its predecessor */
 void lii_key_set_held(li_engine *engine, const li_id *id, int is_held);
+
+/* ---- follow.c */
+
+li_slice lii_sender_of(const li_engine *engine, const li_invoke_options *options); /* the LI_TAIL_SENDER of a send; may be empty */
+int lii_is_sent_by(const li_queue_event *event, const li_id *id);
+li_status lii_follow_check(const li_engine *engine, li_error *err); /* whether a queue that is not shared can hold a follower */
+int lii_is_follower(li_engine *engine, uint32_t lane, const li_id *successor); /* it asks the queue; the caller holds no lock */
 
 /* ---- replace.c */
 
@@ -47,6 +54,7 @@ typedef struct lii_replacement {
     lii_lane *lane;              /* NULL: nothing is replaced, and the event is put as usual */
     uint64_t token;
     li_event_header header;
+    li_slice sender;             /* its LI_TAIL_SENDER, which the new event inherits; may be empty */
 } lii_replacement;
 
 li_status lii_replace_check(const li_engine *engine, const li_invoke_options *options, size_t n_events, uint32_t function_flags,

@@ -3,7 +3,7 @@
  * An idempotency key is remembered for a window after its event was accepted (REL-18). A unique key is remembered until its event ends. With a
  * shared queue, another engine may end that event, so the engine remembers a unique key only while the event is being accepted, and leaves the
  * rest to the queue. A send with LI_INVOKE_REPLACE takes a key over from the event that has it (replace.c), and so does any send
- * if that event was cancelled. */
+ * if that event was cancelled or is its sender (follow.c). */
 #include <string.h>
 
 #include "base/cold.h"
@@ -234,13 +234,14 @@ static lii_key *lock_key_of(li_engine *engine, const li_id *id)
     return lii_table_get(&engine->locked.keys.holders, (const char *)id->bytes, sizeof id->bytes);
 }
 
-int lii_key_is_replaced(li_engine *engine, const li_id *id)
+int lii_key_is_replaced(li_engine *engine, const li_event_header *header)
 {
-    const lii_key *key = lock_key_of(engine, id);
-    int is_replaced = key && key->next && !key->next->is_pending;
+    const lii_key *key = lock_key_of(engine, &header->id);
+    int has_successor = key && key->next && !key->next->is_pending;
+    li_id successor = has_successor ? key->next->id : header->id;
 
     pthread_mutex_unlock(&engine->lock);
-    return is_replaced;
+    return has_successor && !lii_is_follower(engine, header->lane, &successor);
 }
 
 int lii_key_predecessor(li_engine *engine, const li_id *id, li_id *predecessor)
@@ -360,7 +361,7 @@ static int takes_over_locked(li_engine *engine, const li_queue_event *event, con
 {
     if (lii_tail_find(event->tail, event->header.tail_len, LI_TAIL_REPLACE).ptr)
         return 1;
-    return known->is_unique && lii_is_cancelled_locked(engine, &known->id);
+    return known->is_unique && (lii_is_sent_by(event, &known->id) || lii_is_cancelled_locked(engine, &known->id));
 }
 
 /* An event with both keys claims only the unique one. The queue stores the other, and reports it after a restart. */
@@ -412,6 +413,8 @@ li_status lii_key_claim(li_engine *engine, const li_queue_event *event, size_t p
     } else if (known && !takes_over_locked(engine, event, known)) {
         *is_known = 1;
         *id = known->id;
+    } else if (known && lii_is_sent_by(event, &known->id) && lii_follow_check(engine, err) != LI_OK) {
+        status = LI_E_NOTSUP;
     } else if ((status = take_locked(engine, mine, err)) == LI_OK) {
         *claims = mine;
         mine = NULL;

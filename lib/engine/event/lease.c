@@ -11,7 +11,7 @@ int32_t lii_event_withdrawal(li_engine *engine, const li_event_header *header)
 {
     if (lii_is_cancelled(engine, &header->id))
         return LI_DROP_CANCELLED;
-    if (header->tail_len > 0 && lii_key_is_replaced(engine, &header->id))
+    if (header->tail_len > 0 && lii_key_is_replaced(engine, header))
         return LI_DROP_REPLACED;
     return LI_DROP_NONE;
 }

@@ -4,11 +4,13 @@
  * The new event first claims the unique key as the successor of the event that has it (idempotency.c). If that event
  * waits, the queue replaces it, and the claim is given up. Otherwise the new event is put as usual. It then starts only
  * after its predecessor has left the queue, and the predecessor is dropped instead of starting again. Nothing of this is
- * stored: after a restart, two events with one key are predecessor and successor. */
+ * stored: after a restart, two events with one key are predecessor and successor. A follower (follow.c) waits in the same
+ * way, but drops no predecessor. */
 #include "engine/event/event.h"
 
-/* The end of the predecessor releases a held event. It looks again after this time, in case that has failed. */
-enum { HOLD_MS = 1000 };
+/* The end of the predecessor releases a held event. It looks again after a while, in case that has failed or a restart has
+ * come between. The interval grows with its age, because a follower may wait through days of retries. */
+enum { MIN_HOLD_MS = 1000, MAX_HOLD_MS = 60000, AGE_PER_HOLD = 8 };
 
 li_status lii_replace_check(const li_engine *engine, const li_invoke_options *o, size_t n_events,
                             uint32_t function_flags, li_error *err)
@@ -49,7 +51,8 @@ li_status lii_replacement_begin(lii_lane *lane, li_queue_event *event, lii_repla
     status = lii_lease_waiting(lane, &id, &lease);
     if (status != LI_OK)
         return status == LI_E_STATE || status == LI_E_NOT_FOUND ? LI_OK : status;
-    *replacement = (lii_replacement){ lane, lease.token, *lease.header };
+    *replacement = (lii_replacement){ lane, lease.token, *lease.header,
+                                      lii_tail_find(lease.tail, lease.header->tail_len, LI_TAIL_SENDER) };
     lii_key_set_held(lane->engine, &id, 0); /* it keeps its new time */
     event->header.id = id;
     return LI_OK;
@@ -75,17 +78,29 @@ static int remove_predecessor(lii_lane *lane, const li_id *id)
     return status == LI_OK || status == LI_E_NOT_FOUND;
 }
 
+static uint64_t end_of_hold(li_engine *engine, const li_event_header *header)
+{
+    uint64_t now_ms = lii_engine_steady_ms(engine);
+    uint64_t age_ms = now_ms > header->accepted_ms ? now_ms - header->accepted_ms : 0;
+    uint64_t hold_ms = MIN_HOLD_MS + age_ms / AGE_PER_HOLD;
+
+    return now_ms + (hold_ms < MAX_HOLD_MS ? hold_ms : MAX_HOLD_MS);
+}
+
 int lii_awaits_predecessor(lii_lane *lane, const li_lease *lease)
 {
     li_engine *engine = lane->engine;
     li_event_header header = *lease->header;
+    int is_follower = lii_tail_find(lease->tail, header.tail_len, LI_TAIL_SENDER).len > 0;
     li_id predecessor;
 
     while (lii_key_predecessor(engine, &header.id, &predecessor)) {
-        if (remove_predecessor(lane, &predecessor))
+        int may_drop = !is_follower || lii_is_cancelled(engine, &predecessor);
+
+        if (may_drop && remove_predecessor(lane, &predecessor))
             continue;
         lii_key_set_held(engine, &header.id, 1);
-        lii_attempt_later(lane, lease->token, &header, lii_engine_steady_ms(engine) + HOLD_MS);
+        lii_attempt_later(lane, lease->token, &header, end_of_hold(engine, &header));
         if (!lii_key_predecessor(engine, &header.id, &predecessor)) /* it has ended while this event was leased */
             lii_successor_release(lane, &header.id);
         return 1;

@@ -426,7 +426,7 @@ static void settle_put_locked(lii_pg *q, const lii_pg_request *r)
     }
 }
 
-/* The end of its lease may have made another event due (tables.c). Only a host without a keeper needs to know, because a
+/* The end of its lease may have made another event due (key_sql.c). Only a host without a keeper needs to know, because a
  * keeper's poll finds that event. */
 static int may_release_successor(const lii_pg *q, const lii_pg_event *e)
 {

@@ -1,5 +1,5 @@
-/* held.c - puts that wait for another session's transaction. An open transaction that has called submit() locks its
- * unique key, and the name of its lane if that is new. All writes of a process share one series of commits, so a commit
+/* held.c - puts that wait for another session's transaction. One that has called submit() locks the name of its lane if
+ * that is new, and its unique key once that is judged. All writes of a process share one series of commits, so a commit
  * waits only briefly for such a lock.
  *
  * After a lock timeout, commit.c hands the batch to this file, which bisects it until the blocked put is alone. That

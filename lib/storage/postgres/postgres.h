@@ -6,6 +6,7 @@
  *   link.c     a connection: statements go out together, and their results are awaited until a deadline
  *   dial.c, ending.c   how a connection is opened, and how the engine's end limits all waits
  *   tables.c   creates and upgrades the tables
+ *   key_sql.c  the SQL of submit() and of unique keys
  *   schema.c   all statements
  *   batch.c, commit.c   all puts, outcomes, settings, ends and delays that wait become one transaction
  *   held.c     puts that wait for a lock of another session, outside those transactions
@@ -57,7 +58,7 @@
 #include "storage/postgres/message_sql.h"
 
 enum {
-    LII_PG_SCHEMA = 7,       /* the current version of the schema */
+    LII_PG_SCHEMA = 8,       /* the current version of the schema */
     LII_PG_OLDEST = 7,       /* the lowest version of the hosts that may share these tables */
     LII_PG_VISITABLE = 5,    /* the first version that has all that `lambdainvoke jobs` needs */
     LII_PG_HAS_MESSAGES = 3, /* the first version with tables for the messages of local queues */
@@ -79,7 +80,7 @@ enum {
 
 #define LII_PG_FEW 10000 /* events that a heartbeat counts; a macro, because it is part of a statement */
 
-/* It is added to the due time of an event that waits for its predecessor (tables.c): 2 to the power of 50. */
+/* It is added to the due time of an event that waits for its predecessor (key_sql.c): 2 to the power of 50. */
 #define LII_PG_PARKED 1125899906842624
 
 /* The function and the time in a row of the table "failed", for its index. */

@@ -47,7 +47,7 @@
 
 #define QUOTED(number) #number
 #define TEXT_OF(macro) QUOTED(macro)
-/* Gives the row e a new due time. Only the end of its predecessor releases a parked event (tables.c). */
+/* Gives the row e a new due time. Only the end of its predecessor releases a parked event (key_sql.c). */
 #define PARKED TEXT_OF(LII_PG_PARKED)
 #define NEW_DUE(due) "due = " due " % " PARKED " + e.due / " PARKED " * " PARKED
 #define COUNTS_OF(events) "SELECT lane::bigint, count(*), sum(octet_length(payload) + coalesce(octet_length(tail), 0))::bigint, " \

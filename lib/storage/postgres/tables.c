@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/ascii.h"
+#include "storage/postgres/key_sql.h"
 #include "storage/postgres/postgres.h"
 
 /* event_due is a partial index, although no lane is NULL, so that only statements which name a lane can use it. After
@@ -97,85 +98,11 @@ static const char host_versions[] =
     "    RETURN (SELECT oldest FROM @.meta);\n"
     "END $$;\n";
 
-/* The part of both submit functions that checks the function and the payload, and sets `number` to the lane's ID. */
-#define SUBMIT_FINDS_LANE \
-    "    IF function !~ '^[a-zA-Z0-9_-]{1,64}(:[a-zA-Z0-9$_-]{1,128})?$' THEN\n" \
-    "        RAISE invalid_parameter_value USING MESSAGE = format('%L is not NAME or NAME:QUALIFIER of a function', left(function, 200));\n" \
-    "    END IF;\n" \
-    "    IF octet_length(payload::text) > 1048576 THEN\n" \
-    "        RAISE program_limit_exceeded USING MESSAGE = 'the payload of an event has at most 1048576 bytes';\n" \
-    "    END IF;\n" \
-    "    SELECT id INTO number FROM @.lane WHERE name = convert_to(function, 'UTF8');\n" \
-    "    IF number IS NULL THEN\n" \
-    "        INSERT INTO @.lane (name) VALUES (convert_to(function, 'UTF8'))\n" \
-    "            ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id INTO number;\n" \
-    "    END IF;\n"
-
-/* Queues an event in the caller's transaction. A delayed event counts as accepted when it is due, so that its age
- * begins then. */
-static const char submit[] =
-    "CREATE OR REPLACE FUNCTION @.submit(function text, payload json, delay interval DEFAULT '0') RETURNS uuid LANGUAGE plpgsql AS $$\n"
-    "DECLARE\n"
-    "    number integer;\n"
-    "    made uuid := gen_random_uuid();\n"
-    "    now_ms bigint := extract(epoch FROM clock_timestamp()) * 1000;\n"
-    "    due_ms bigint := now_ms + extract(epoch FROM delay) * 1000;\n"
-    "BEGIN\n" SUBMIT_FINDS_LANE "    INSERT INTO @.event (lane, id, accepted, due, payload)\n"
-    "        VALUES (number, made, greatest(due_ms, now_ms), due_ms, convert_to(payload::text, 'UTF8'));\n"
-    "    RETURN made;\n"
-    "END $$;\n";
-
 /* The index keeps the unique keys of a lane's events unique, and an event's end frees its key, whichever release ends
- * it. put_unique returns the events that it has not stored, each with the ID of the event that has its key. That event
- * may end between the two statements, so it tries again. All hosts insert in one order, to avoid deadlocks.
- * "lane + 0" keeps the planner from scanning event_due. */
+ * it. */
 static const char unique_keys[] =
     "ALTER TABLE @.event ADD COLUMN IF NOT EXISTS unique_key bytea;\n"
-    "CREATE UNIQUE INDEX IF NOT EXISTS event_unique ON @.event (unique_key, lane) WHERE unique_key IS NOT NULL;\n"
-    "CREATE OR REPLACE FUNCTION @.put_unique(bigint[], uuid[], bigint[], bigint[], bigint[], bigint[], bigint[], bigint[], bytea[],\n"
-    "    bytea[], bytea[]) RETURNS TABLE (of_lane bigint, taken bytea, refused uuid, holder uuid) LANGUAGE plpgsql AS $$\n"
-    "DECLARE\n"
-    "    e record;\n"
-    "BEGIN\n"
-    "    FOR e IN SELECT * FROM unnest($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)\n"
-    "        AS u (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail, key) ORDER BY u.lane, u.key LOOP\n"
-    "        LOOP\n"
-    "            INSERT INTO @.event (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail, unique_key)\n"
-    "                VALUES (e.lane, e.id, e.accepted, e.due, e.starts, e.failures, e.throttles, e.sum, e.payload, e.tail, e.key)\n"
-    "                ON CONFLICT (unique_key, lane) WHERE unique_key IS NOT NULL DO NOTHING;\n"
-    "            EXIT WHEN FOUND;\n"
-    "            RETURN QUERY SELECT e.lane, e.key, e.id, o.id FROM @.event o WHERE o.unique_key = e.key AND o.lane + 0 = e.lane;\n"
-    "            EXIT WHEN FOUND;\n"
-    "        END LOOP;\n"
-    "    END LOOP;\n"
-    "END $$;\n";
-
-/* submit with a unique key. It is a second function, so that grants on the first, and views that use it, stay valid.
- * The tail is LI_TAIL_UNIQUE_KEY, in little-endian order. */
-static const char submit_unique[] =
-    "CREATE OR REPLACE FUNCTION @.submit(function text, payload json, delay interval, unique_key text) RETURNS uuid\n"
-    "    LANGUAGE plpgsql AS $$\n"
-    "#variable_conflict use_column\n"
-    "DECLARE\n"
-    "    wanted bytea := convert_to(submit.unique_key, 'UTF8');\n"
-    "    number integer;\n"
-    "    made uuid;\n"
-    "    now_ms bigint := floor(extract(epoch FROM clock_timestamp()) * 1000);\n"
-    "    due_ms bigint := now_ms + coalesce(extract(epoch FROM delay), 0) * 1000;\n"
-    "BEGIN\n"
-    "    IF length(wanted) NOT BETWEEN 1 AND 256 THEN\n"
-    "        RAISE invalid_parameter_value USING MESSAGE = format('unique_key must have 1 to 256 bytes, but has %s', length(wanted));\n"
-    "    END IF;\n" SUBMIT_FINDS_LANE "    WHILE made IS NULL LOOP\n"
-    "        INSERT INTO @.event (lane, id, accepted, due, payload, unique_key, tail)\n"
-    "            VALUES (number, gen_random_uuid(), greatest(due_ms, now_ms), due_ms, convert_to(submit.payload::text, 'UTF8'), wanted,\n"
-    "                set_byte(set_byte(decode('0600000000000000', 'hex'), 4, length(wanted) % 256), 5, length(wanted) / 256) || wanted)\n"
-    "            ON CONFLICT (unique_key, lane) WHERE unique_key IS NOT NULL DO NOTHING RETURNING id INTO made;\n"
-    "        IF made IS NULL THEN\n"
-    "            SELECT id INTO made FROM @.event WHERE unique_key = wanted AND lane + 0 = number;\n"
-    "        END IF;\n"
-    "    END LOOP;\n"
-    "    RETURN made;\n"
-    "END $$;\n";
+    "CREATE UNIQUE INDEX IF NOT EXISTS event_unique ON @.event (unique_key, lane) WHERE unique_key IS NOT NULL;\n";
 
 /* For outcome.c. Only delayed and retried events are in event_moved, so the others cost nothing more. */
 static const char outcomes[] =
@@ -205,134 +132,17 @@ static const char mark_writer[] =
     "        WHERE revision > applied AND writer <> own_writer AND (c.tab, c.key) IN (SELECT * FROM unnest(tabs, keys)));\n"
     "END $$;\n";
 
-#define QUOTED(number) #number
-#define TEXT_OF(macro) QUOTED(macro)
-#define PARKED TEXT_OF(LII_PG_PARKED)
-
-/* An event whose tail begins with LI_TAIL_REPLACE, in little-endian order, replaces the one that has its key.
- *
- * A waiting event is changed in place. Its `accepted` then differs from its `due`, so that event_moved finds it. A leased
- * one gives its key to the new event, which is parked in the far future. The triggers release that successor when the
- * lease ends, and drop a predecessor that would be retried. A parked event that is removed gives the key back.
- * An event with a request to cancel counts as leased, because that request would also drop the new payload.
- * The numbers in `failure` are LI_EVENT_DROPPED and LI_DROP_REPLACED.
- *
- * No trigger fires when a host dies. The engine that takes such a predecessor next gives it back, which drops it (engine/event/lease.c). */
-static const char replacing[] =
+/* key_sql.c describes this column. */
+static const char successor_column[] =
     "ALTER TABLE @.event ADD COLUMN IF NOT EXISTS successor bigint;\n"
-    "CREATE INDEX IF NOT EXISTS event_successor ON @.event (successor) WHERE successor IS NOT NULL;\n"
-    "CREATE OR REPLACE FUNCTION @.release_successor() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN\n"
-    "    IF TG_OP = 'UPDATE' THEN\n"
-    "        DELETE FROM @.event WHERE key = OLD.key AND EXISTS (SELECT FROM @.event WHERE key = OLD.successor);\n"
-    "        IF FOUND THEN\n"
-    "            INSERT INTO @.failure (id, at, state, condition, reason, starts)\n"
-    "                VALUES (OLD.id, extract(epoch FROM clock_timestamp()) * 1000, 5, 0, 12, NEW.starts);\n"
-    "        END IF;\n"
-    "        RETURN NULL;\n"
-    "    END IF;\n"
-    "    IF OLD.due >= " PARKED " THEN\n"
-    "        UPDATE @.event SET successor = OLD.successor, unique_key = OLD.unique_key WHERE successor = OLD.key;\n"
-    "        IF FOUND THEN RETURN NULL; END IF;\n"
-    "    END IF;\n"
-    "    UPDATE @.event SET due = due % " PARKED " WHERE key = OLD.successor;\n"
-    "    RETURN NULL;\n"
-    "END $$;\n"
-    "DROP TRIGGER IF EXISTS release_at_end ON @.event;\n"
-    "CREATE TRIGGER release_at_end AFTER DELETE ON @.event FOR EACH ROW\n"
-    "    WHEN (OLD.successor IS NOT NULL OR OLD.due >= " PARKED ") EXECUTE FUNCTION @.release_successor();\n"
-    "DROP TRIGGER IF EXISTS release_at_retry ON @.event;\n"
-    "CREATE TRIGGER release_at_retry AFTER UPDATE OF due ON @.event FOR EACH ROW\n"
-    "    WHEN (OLD.successor IS NOT NULL AND NEW.lease = 0 AND NEW.outcome = 0) EXECUTE FUNCTION @.release_successor();\n"
-    "CREATE OR REPLACE FUNCTION @.put_unique(bigint[], uuid[], bigint[], bigint[], bigint[], bigint[], bigint[], bigint[], bytea[],\n"
-    "    bytea[], bytea[]) RETURNS TABLE (of_lane bigint, taken bytea, refused uuid, holder uuid) LANGUAGE plpgsql AS $$\n"
-    "DECLARE\n"
-    "    e record;\n"
-    "    held record;\n"
-    "    added bigint;\n"
-    "BEGIN\n"
-    "    FOR e IN SELECT * FROM unnest($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)\n"
-    "        AS u (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail, key) ORDER BY u.lane, u.key LOOP\n"
-    "        LOOP\n"
-    "            INSERT INTO @.event (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail, unique_key)\n"
-    "                VALUES (e.lane, e.id, e.accepted, e.due, e.starts, e.failures, e.throttles, e.sum, e.payload, e.tail, e.key)\n"
-    "                ON CONFLICT (unique_key, lane) WHERE unique_key IS NOT NULL DO NOTHING;\n"
-    "            EXIT WHEN FOUND;\n"
-    "            IF substring(e.tail FOR 2) <> decode('0800', 'hex') THEN\n"
-    "                RETURN QUERY SELECT e.lane, e.key, e.id, o.id FROM @.event o WHERE o.unique_key = e.key AND o.lane + 0 = e.lane;\n"
-    "                EXIT WHEN FOUND;\n"
-    "                CONTINUE;\n"
-    "            END IF;\n"
-    "            SELECT o.key, o.id, o.lease, o.outcome INTO held FROM @.event o WHERE o.unique_key = e.key AND o.lane + 0 = e.lane FOR UPDATE;\n"
-    "            CONTINUE WHEN NOT FOUND;\n"
-    "            IF held.lease = 0 AND held.outcome = 0 AND NOT EXISTS (SELECT FROM @.setting WHERE tab = 'shared-cancelled'\n"
-    "                AND key = convert_to(held.id::text, 'UTF8') AND value IS NOT NULL) THEN\n"
-    "                UPDATE @.event SET due = e.due + due / " PARKED " * " PARKED
-    ", accepted = least(e.accepted, e.due - 1), starts = 0,\n"
-    "                    failures = 0, throttles = 0, lost = 0, is_entered = false, sum = NULL, record = NULL, payload = e.payload,\n"
-    "                    tail = e.tail WHERE key = held.key;\n"
-    "                RETURN QUERY SELECT e.lane, e.key, e.id, held.id;\n"
-    "                EXIT;\n"
-    "            END IF;\n"
-    "            UPDATE @.event SET unique_key = NULL WHERE key = held.key;\n"
-    "            INSERT INTO @.event (lane, id, accepted, due, sum, payload, tail, unique_key)\n"
-    "                VALUES (e.lane, e.id, e.accepted, e.due + " PARKED
-    ", e.sum, e.payload, e.tail, e.key) RETURNING key INTO added;\n"
-    "            UPDATE @.event SET successor = added WHERE key = held.key;\n"
-    "            EXIT;\n"
-    "        END LOOP;\n"
-    "    END LOOP;\n"
-    "END $$;\n";
-
-#define IS_CANCELLED \
-    "EXISTS (SELECT FROM @.setting WHERE tab = 'shared-cancelled' AND key = convert_to(o.id::text, 'UTF8') AND value IS NOT NULL)"
-/* A role that may only call submit() needs no further grants for these triggers. */
-#define AS_OWNER "SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off"
-
-/* An event whose key belongs to a cancelled one becomes its successor, as if it replaced it. Triggers do this, so that it
- * holds for submit() too.
- *
- * The application's transaction must not lock the cancelled event for long, because its worker's commits would wait. So an
- * event of submit(), which has no sum, is stored without its key, and takes that from its tail at the commit. If another
- * event has taken the key by then, it is a duplicate after all. */
-static const char after_cancel[] =
-    "CREATE OR REPLACE FUNCTION @.follow_cancelled() RETURNS trigger LANGUAGE plpgsql " AS_OWNER " AS $$ BEGIN\n"
-    "    PERFORM FROM @.event o WHERE o.unique_key = NEW.unique_key AND o.lane + 0 = NEW.lane AND " IS_CANCELLED ";\n"
-    "    IF FOUND AND NEW.sum IS NULL THEN\n"
-    "        NEW.unique_key := NULL;\n"
-    "    ELSIF FOUND THEN\n"
-    "        UPDATE @.event o SET unique_key = NULL, successor = NEW.key\n"
-    "            WHERE o.unique_key = NEW.unique_key AND o.lane + 0 = NEW.lane AND " IS_CANCELLED ";\n"
-    "        NEW.due := NEW.due + FOUND::int * " PARKED ";\n"
-    "    END IF;\n"
-    "    RETURN NEW;\n"
-    "END $$;\n"
-    "CREATE OR REPLACE FUNCTION @.take_key() RETURNS trigger LANGUAGE plpgsql " AS_OWNER " AS $$\n"
-    "DECLARE\n"
-    "    wanted bytea := substring(NEW.tail FROM 9);\n"
-    "BEGIN\n"
-    "    UPDATE @.event o SET unique_key = NULL, successor = NEW.key\n"
-    "        WHERE o.unique_key = wanted AND o.lane + 0 = NEW.lane AND " IS_CANCELLED ";\n"
-    "    UPDATE @.event SET unique_key = wanted, due = due + FOUND::int * " PARKED " WHERE key = NEW.key;\n"
-    "    RETURN NULL;\n"
-    "EXCEPTION WHEN unique_violation THEN\n"
-    "    DELETE FROM @.event WHERE key = NEW.key;\n"
-    "    RETURN NULL;\n"
-    "END $$;\n"
-    "REVOKE ALL ON FUNCTION @.follow_cancelled, @.take_key FROM PUBLIC;\n"
-    "DROP TRIGGER IF EXISTS follow_cancelled ON @.event;\n"
-    "CREATE TRIGGER follow_cancelled BEFORE INSERT ON @.event FOR EACH ROW\n"
-    "    WHEN (NEW.unique_key IS NOT NULL) EXECUTE FUNCTION @.follow_cancelled();\n"
-    "DROP TRIGGER IF EXISTS take_key ON @.event;\n"
-    "CREATE CONSTRAINT TRIGGER take_key AFTER INSERT ON @.event DEFERRABLE INITIALLY DEFERRED FOR EACH ROW\n"
-    "    WHEN (NEW.sum IS NULL AND NEW.unique_key IS NULL AND substring(NEW.tail FOR 2) = decode('0600', 'hex'))\n"
-    "    EXECUTE FUNCTION @.take_key();\n";
+    "CREATE INDEX IF NOT EXISTS event_successor ON @.event (successor) WHERE successor IS NOT NULL;\n";
 
 /* The functions p that run with their owner's rights, each beside a table c that it writes. */
 #define DEFINERS \
     "FROM (VALUES ('log_change', 'change'), ('follow_cancelled', 'event'), ('take_key', 'event')) d (function, tab)\n" \
     "        JOIN pg_proc p ON p.oid = to_regprocedure('@.' || d.function || '()')\n" \
     "        JOIN pg_class c ON c.oid = to_regclass('@.' || d.tab)"
-/* Those of after_cancel that belong to another role than their table, and that this role may not alter. */
+/* Those of the keys that belong to another role than their table, and that this role may not alter. */
 #define STRAY_DEFINERS \
     DEFINERS " WHERE d.tab = 'event' AND p.proowner <> c.relowner AND NOT pg_has_role(p.proowner, 'USAGE')"
 
@@ -351,12 +161,21 @@ static const char secure_definers[] =
     "    END LOOP;\n"
     "END $$;\n";
 
-/* The schema's owner may drop a function that it may not alter. after_cancel must follow, and creates both again. */
+/* The schema's owner may drop a function that it may not alter. The two functions and their triggers must follow. */
 static const char drop_stray_definers[] = "DO $$ BEGIN\n"
                                           "    IF EXISTS (SELECT " STRAY_DEFINERS ") THEN\n"
                                           "        DROP FUNCTION @.follow_cancelled, @.take_key CASCADE;\n"
                                           "    END IF;\n"
                                           "END $$;\n";
+
+/* The same for two functions that run with their caller's rights. Their new definitions must follow. */
+static const char drop_stray_functions[] =
+    "DO $$ DECLARE f record; BEGIN\n"
+    "    FOR f IN SELECT oid::regprocedure AS name FROM pg_proc WHERE pronamespace = '@'::regnamespace\n"
+    "        AND proname IN ('release_successor', 'put_unique') AND NOT pg_has_role(proowner, 'USAGE') LOOP\n"
+    "        EXECUTE format('DROP FUNCTION %s CASCADE', f.name);\n"
+    "    END LOOP;\n"
+    "END $$;\n";
 
 /* Only events that have failed are in it, and a take does not change its columns. */
 static const char retrying_index[] =
@@ -376,7 +195,8 @@ static const char failed_index[] =
 
 /* The SQL that each version of the schema adds. Hosts of the previous version keep running during an upgrade, and may
  * start after it. Therefore a new column has a default, and nothing is removed. A later version locks only one table,
- * or it could deadlock with a host. An administrator may safely run all of it again.
+ * or it could deadlock with a host. An administrator may safely run all of it again. So only the last version that
+ * changes a function defines it, which leaves nothing to version 7.
  *
  * No index covers a column that a lease changes. Taking an event is thus a HOT update, as long as its page has room for
  * a second version of each row.
@@ -416,7 +236,7 @@ static const struct {
     { 1,
       "CREATE OR REPLACE VIEW @.cluster AS SELECT name, place, started, (SELECT count(*) FROM @.event e WHERE e.lease >> 40 = h.id) AS running\n"
       "    FROM @.host h WHERE NOT is_gone ORDER BY id;\n" },
-    { 1, submit },
+    { 1, lii_pg_sql_submit },
     /* an older library may use newer tables if its schema version is at least meta.oldest */
     { 2, "ALTER TABLE @.meta ADD COLUMN IF NOT EXISTS oldest integer NOT NULL DEFAULT 1;\n"
          "UPDATE @.meta SET version = 2 WHERE version < 2;\n" },
@@ -429,20 +249,27 @@ static const struct {
     { 3, host_versions },
     { 3, "UPDATE @.meta SET version = 3 WHERE version < 3;\n" },
     { 4, unique_keys },
-    { 4, submit },
+    { 4, lii_pg_sql_submit },
     { 4, "UPDATE @.meta SET version = 4 WHERE version < 4;\n" },
     { 5, outcomes },
     { 5, failure_grants },
-    { 5, submit_unique },
+    { 5, lii_pg_sql_submit_unique },
     { 5, mark_writer },
     { 5, "UPDATE @.meta SET version = 5 WHERE version < 5;\n" },
-    { 6, replacing },
+    { 6, successor_column },
     { 6, retrying_index },
     { 6, "UPDATE @.meta SET version = 6 WHERE version < 6;\n" },
-    { 7, drop_stray_definers },
-    { 7, after_cancel },
-    { 7, secure_definers },
-    { 7, "UPDATE @.meta SET version = 7 WHERE version < 7;\n" },
+    { 8, drop_stray_functions },
+    { 8, lii_pg_sql_successors },
+    { 8, lii_pg_sql_put_unique },
+    { 8, drop_stray_definers },
+    { 8, lii_pg_sql_key_at_commit },
+    { 8, lii_pg_sql_commit_trigger },
+    { 8, lii_pg_sql_before_key },
+    { 8, lii_pg_sql_insert_trigger },
+    { 8, secure_definers },
+    { 8, lii_pg_sql_submit_replacing },
+    { 8, "UPDATE @.meta SET version = 8 WHERE version < 8;\n" },
     { 0, failed_index } /* it locks another table, so try_repair creates it */
 };
 enum { TABLES = sizeof tables / sizeof tables[0] };
@@ -641,7 +468,8 @@ static void repair_definers(lii_pg *q)
 
     try_repair(q, (const char *const[]){ secure_definers, NULL });
     if (has_rows(q, "SELECT " STRAY_DEFINERS " AND pg_has_role(c.relowner, 'USAGE')"))
-        try_repair(q, (const char *const[]){ drop_stray_definers, after_cancel, secure_definers, NULL });
+        try_repair(q, (const char *const[]){ drop_stray_definers, lii_pg_sql_key_at_commit, lii_pg_sql_commit_trigger,
+                                             lii_pg_sql_before_key, lii_pg_sql_insert_trigger, secure_definers, NULL });
     q->has_powerless_triggers = has_rows(q, powerless);
 }
 

@@ -8,12 +8,13 @@ import signal
 import struct
 import subprocess
 import tempfile
+import uuid
 from typing import Any
 
 from database import database
 from serve import BUILD, skip
 
-IDEMPOTENCY_KEY, UNIQUE_KEY = 3, 6  # LI_TAIL_*
+IDEMPOTENCY_KEY, UNIQUE_KEY, SENDER = 3, 6, 10  # LI_TAIL_*
 SKIPPED = "%d events skipped, because other events have their unique or idempotency keys"
 
 
@@ -42,6 +43,11 @@ def test_unique_keys(uri: str) -> None:
     assert queue("import", uri, text=lines) == [imported(2, 0), SKIPPED % 3]
     assert queue("import", uri, text=lines) == [imported(0, 2), SKIPPED % 3]
     assert sorted(json.loads(line)["event"]["payload"] for line in queue("export", uri)) == ["1", "2", "5", "7"]
+    sender = event(10, "d")
+    sender_id = uuid.UUID(json.loads(sender)["event"]["requestId"]).bytes
+    tail = struct.pack("=HHI16sHHI1s", SENDER, 0, 16, sender_id, UNIQUE_KEY, 0, 1, b"d")
+    follower = event(11, "d", tailBase64=base64.b64encode(tail).decode())
+    assert queue("import", uri, text=sender + follower) == [imported(2, 0)]
 
 
 def test_idempotency_keys(uri: str) -> None:

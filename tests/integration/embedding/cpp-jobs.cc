@@ -66,6 +66,27 @@ static void retry_all_reports_each_job()
     assert(jobs.get_job(results[0].new_id).payload == "2");
 }
 
+static void a_context_sends_under_its_own_key_from_any_thread()
+{
+    auto jobs = lambdainvoke::test_jobs();
+    const auto keyed = lambdainvoke::send_options().unique_key("k");
+    std::string pages;
+    jobs.function("sync", [&](std::string_view page, lambdainvoke::context &job) {
+        pages += page;
+        if (page == "1")
+            jobs.send("sync", "2", keyed);
+        if (page == "2")
+            std::thread([&] { job.send("sync", "3", keyed); }).join();
+        if (page == "3")
+            std::thread([&] { job.send_batch({ { "sync", "4", keyed } }); }).join();
+        if (page == "4")
+            std::thread([&] { jobs.send("sync", "5", keyed); }).join(); /* a duplicate */
+    });
+    jobs.send("sync", "1", keyed);
+    jobs.run();
+    assert(pages == "1234");
+}
+
 static void ids_convert_to_text_and_back()
 {
     lambdainvoke::engine jobs;
@@ -366,6 +387,7 @@ try {
     a_job_is_found_by_its_key();
     long_chains_need_allow_recursion();
     retry_all_reports_each_job();
+    a_context_sends_under_its_own_key_from_any_thread();
     ids_convert_to_text_and_back();
     errors_say_what_to_do();
     a_virtual_clock_does_not_go_back();

@@ -3,6 +3,7 @@
 #include <stddef.h>
 
 #include "support/job_cases.h"
+#include "support/follower_cases.h"
 #include "support/pacing_cases.h"
 #include "support/record_cases.h"
 #include "support/threaded_cases.h"
@@ -486,6 +487,7 @@ Suite *suite_jobs(void)
     tcase_add_test(tcase, test_a_job_is_found_by_its_unique_key);
     add_operation_cases(tcase);
     add_pacing_cases(tcase);
+    add_follower_cases(tcase);
     add_record_cases(tcase);
     add_threaded_cases(tcase);
     tcase_add_test(tcase, test_an_engine_with_lambdas_defaults_warns_when_it_discards_a_record);

@@ -24,7 +24,7 @@ static PGconn *begin_with(const char *sql)
 {
     PGconn *session = PQconnectdb(pg_uri(&server, ""));
 
-    run_sql(session, "BEGIN");
+    run_sql(session, "BEGIN; SET CONSTRAINTS ALL IMMEDIATE"); /* submit takes its key at once, as in a slow commit */
     run_sql(session, sql);
     return session;
 }

@@ -86,7 +86,7 @@ START_TEST(test_rel_20_tables_of_an_older_version_are_brought_up_to_date_with_wh
     ck_assert_str_eq(pg_ask(&server, "SELECT version FROM lambdainvoke.meta"), "1");
     ck_assert_uint_eq(strlen(pg_ask(&server, "SELECT lambdainvoke.submit('task', '{}')")), 36);
     engine = open_engine("");
-    ck_assert_str_eq(pg_ask(&server, "SELECT version || ' ' || oldest FROM lambdainvoke.meta"), "7 7");
+    ck_assert_str_eq(pg_ask(&server, "SELECT version || ' ' || oldest FROM lambdainvoke.meta"), "8 7");
     li_engine_run_until_idle(engine, NULL);
     ck_assert_int_eq(li_metrics_get(engine, NULL, 0, &m), LI_OK);
     ck_assert_uint_eq(m.succeeded, 1);

@@ -608,7 +608,8 @@ START_TEST(test_a_wait_for_a_key_blames_no_privilege)
     OK(li_function_pause(one.engine, "task", LI_Z, &why));
     OK(try_send(NULL));
     run_sql("REVOKE DELETE ON lambdainvoke.event FROM worker");
-    PQclear(PQexec(blocker, "BEGIN; SELECT lambdainvoke.submit('task', '{}', '0', 'key')"));
+    PQclear(
+        PQexec(blocker, "BEGIN; SET CONSTRAINTS ALL IMMEDIATE; SELECT lambdainvoke.submit('task', '{}', '0', 'key')"));
     ck_assert_int_eq(PQtransactionStatus(blocker), PQTRANS_INTRANS);
     ck_assert_int_eq(pthread_create(&thread, NULL, unblock_soon, blocker), 0);
     OK(try_send("key"));

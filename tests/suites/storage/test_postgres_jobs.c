@@ -4,6 +4,7 @@
 #include <lambdainvoke/postgres.h>
 
 #include "support/postgres.h"
+#include "support/follower_cases.h"
 #include "support/pacing_cases.h"
 #include "support/record_cases.h"
 #include "support/threaded_cases.h"
@@ -253,6 +254,7 @@ Suite *suite_postgres_jobs(void)
     add_job_cases(tcase);
     add_operation_cases(tcase);
     add_pacing_cases(tcase);
+    add_follower_cases(tcase);
     add_record_cases(tcase);
     add_resolved_cases(tcase);
     add_threaded_cases(tcase);

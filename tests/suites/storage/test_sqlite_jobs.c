@@ -8,6 +8,7 @@
 #include <lambdainvoke/sources.h>
 
 #include "support/place.h"
+#include "support/follower_cases.h"
 #include "support/pacing_cases.h"
 #include "support/record_cases.h"
 #include "support/threaded_cases.h"
@@ -234,6 +235,7 @@ Suite *suite_sqlite_jobs(void)
     add_job_cases(tcase);
     add_operation_cases(tcase);
     add_pacing_cases(tcase);
+    add_follower_cases(tcase);
     add_record_cases(tcase);
     add_resolved_cases(tcase);
     tcase_add_test(tcase, test_an_outbox_row_runs_after_its_keys_job_was_cancelled);
