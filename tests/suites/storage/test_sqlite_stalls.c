@@ -13,7 +13,7 @@
 #define MUST(call) ck_assert_msg((call) == LI_OK, "%s: %s", #call, rig.err.text)
 
 static li_engine *jobs;
-static atomic_int n_stall_lines, n_entered, is_released;
+static atomic_int n_stall_lines, n_timeout_lines, n_entered, is_released;
 static li_invocation *_Atomic pending;
 
 static int32_t block(li_invocation *invocation, void *environment, void *user)
@@ -33,6 +33,8 @@ static void count_line(void *self, int32_t level, const char *text, size_t len)
     (void)level;
     if (memmem(text, len, "have not started", strlen("have not started")))
         n_stall_lines++;
+    if (memmem(text, len, "outlasted its timeout", strlen("outlasted its timeout")))
+        n_timeout_lines++;
     if (memmem(text, len, "blocks-logger ", strlen("blocks-logger ")))
         block(NULL, NULL, NULL);
 }
@@ -61,7 +63,7 @@ static void set_up(void)
 {
     set_up_place();
     rig_set_up(NULL);
-    n_stall_lines = n_entered = is_released = 0;
+    n_stall_lines = n_timeout_lines = n_entered = is_released = 0;
     open_jobs();
 }
 
@@ -289,12 +291,14 @@ END_TEST
 
 /* ---- handlers that outlast their timeouts */
 
-static uint64_t errors_of(const char *function)
+/* The check fails from the first timeout on. It names the waiting jobs once they have waited long enough. */
+static void expect_stall(const char *function, const char *cause)
 {
-    li_metrics metrics = LI_METRICS_INIT;
-
-    MUST(li_metrics_get(jobs, function, LI_Z, &metrics));
-    return metrics.errors;
+    WAIT_UNTIL(li_engine_check_backends(jobs, &rig.err) == LI_E_IO);
+    ck_assert_int_eq(first_alarm_within(50, NO_STEPS), 1);
+    ck_assert_str_eq(rig.err.subject, function);
+    check_contains(rig.err.text, "have not started");
+    check_contains(rig.err.text, cause);
 }
 
 START_TEST(test_eight_stuck_handlers_hold_up_only_their_own_function)
@@ -302,14 +306,14 @@ START_TEST(test_eight_stuck_handlers_hold_up_only_their_own_function)
     add_with_timeout("webhook", block, 100);
     MUST(li_engine_start(jobs, 1, &rig.err));
     send_jobs("webhook", 20);
-    WAIT_UNTIL(errors_of("webhook") == 8);
+    WAIT_UNTIL(n_timeout_lines == 8);
     send_jobs("mail", 1);
     WAIT_UNTIL(rig.n_runs == 1);
-    expect_alarm(NO_STEPS, "webhook", "have timed out and still run");
+    expect_stall("webhook", "have timed out and still run");
     ck_assert_int_eq(n_entered, 8);
     is_released = 1;
     WAIT_UNTIL(n_entered >= 20);
-    MUST(li_engine_check_backends(jobs, &rig.err));
+    WAIT_UNTIL(li_engine_check_backends(jobs, &rig.err) == LI_OK);
 }
 END_TEST
 
@@ -319,10 +323,10 @@ START_TEST(test_rel_110_threads_that_have_run_out_fail_the_check)
     add_with_timeout("webhook", block, 100);
     MUST(li_engine_start(jobs, 1, &rig.err));
     send_jobs("webhook", 2);
-    WAIT_UNTIL(errors_of("webhook") == 2);
+    WAIT_UNTIL(n_timeout_lines == 2);
     MUST(li_function_pause(jobs, "webhook", LI_Z, &rig.err));
     send_jobs("mail", 1);
-    expect_alarm(NO_STEPS, "mail", "limits.max_threads");
+    expect_stall("mail", "limits.max_threads");
 }
 END_TEST
 
