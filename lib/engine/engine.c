@@ -110,7 +110,7 @@ static li_status read_identity(li_engine *engine, const li_engine_options *o, li
 
 static li_status init_conditions(li_engine *engine)
 {
-    int failed = lii_os_cond_init(&engine->work) || lii_os_cond_init(&engine->deadline_work) || lii_os_cond_init(&engine->spare_work) ||
+    int failed = lii_os_cond_init(&engine->work) || lii_os_cond_init(&engine->deadline_work) || lii_spares_init(engine) != LI_OK ||
                  lii_os_cond_init(&engine->changed) ||
                  lii_lock_init(&engine->lock) || pthread_mutex_init(&engine->settings_lock, NULL) || pthread_mutex_init(&engine->random.lock, NULL) ||
                  pthread_mutex_init(&engine->dates.lock, NULL) || lii_outages_init(engine) != LI_OK;
@@ -207,7 +207,6 @@ static void init_tables(li_engine *engine)
     lii_keys_init(engine);
     lii_heap_init(&engine->locked.timers.heap, &engine->allocator);
     lii_heap_init(&engine->locked.timers.deadlines, &engine->allocator);
-    lii_heap_init(&engine->locked.spare.timers, &engine->allocator);
     engine->wakeup.fd = -1;
 }
 
@@ -240,7 +239,6 @@ static void destroy(li_engine *engine)
     lii_streams_free(engine);
     lii_heap_fini(&engine->locked.timers.heap);
     lii_heap_fini(&engine->locked.timers.deadlines);
-    lii_heap_fini(&engine->locked.spare.timers);
     lii_free(&engine->allocator, engine->locked.workers.threads);
     lii_outcomes_free(engine);
     lii_journal_free(engine);
@@ -253,7 +251,7 @@ static void destroy(li_engine *engine)
         li_clock_free(engine->clock);
     pthread_cond_destroy(&engine->work);
     pthread_cond_destroy(&engine->deadline_work);
-    pthread_cond_destroy(&engine->spare_work);
+    lii_spares_fini(engine);
     pthread_cond_destroy(&engine->changed);
     pthread_mutex_destroy(&engine->lock);
     pthread_mutex_destroy(&engine->settings_lock);
@@ -558,14 +556,14 @@ static void take_apart(li_engine *engine)
         engine->locked.registries.free[LII_REGISTRY_CONTROL](engine->locked.registries.all[LII_REGISTRY_CONTROL]);
     engine->locked.registries.all[LII_REGISTRY_CONTROL] = NULL;
     stop_watching(engine);
+    lii_unsettled_end_thread(engine);
     engine->is_freeing = 1;
     lii_clock_detach(engine->clock, &engine->clock_user);
     if (engine->queue_ops.flush)
         engine->queue_ops.flush(engine->queue);     /* who waits for an acceptance, a trigger perhaps, is there still */
     lii_sendings_abandon(engine);
     pthread_mutex_lock(&engine->lock);
-    while (lii_heap_pop(&engine->locked.timers.heap))          /* none runs any more: a registry may free its own before another cancels one */
-        continue;
+    lii_timers_clear_locked(engine); /* none runs any more: a registry may free its own before another cancels one */
     lii_offers_clear_locked(engine);
     pthread_mutex_unlock(&engine->lock);
     lii_unstored_report_records(engine);
@@ -631,6 +629,7 @@ li_status li_engine_free(li_engine *engine)
     if (before_free)
         before_free(engine);
     lii_deliveries_give_back(engine);
+    lii_unsettled_end_thread(engine);
     lii_unsettled_flush(engine, 0);
     take_apart(engine);
     return LI_OK;

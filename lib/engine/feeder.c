@@ -205,6 +205,7 @@ static void *feeding_new(li_engine *engine)
         return NULL;
     f->engine = engine;
     f->timer.run = run_feeder;
+    f->timer.urgency = LII_URGENT_STORAGE;
     f->timer.user = f;
     f->timer.is_passive = 1;
     return f;

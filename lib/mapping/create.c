@@ -292,7 +292,7 @@ static li_status create(lii_mappings *r, li_mapping_spec *s, lii_consumer_settin
     if (status == LI_OK)
         status = lii_mapping_check_source(m, err);
     if (s->source.ops && !allows_spare_thread(m))
-        m->timer.urgency = NULL;
+        m->timer.urgency = LII_NOT_URGENT;
     m->info.kind = m->ops.name ? m->ops.name : "";
     m->options.has_traits = m->ops.traits != NULL;
     m->options.has_kind = m->ops.traits || !m->is_local;

@@ -238,8 +238,7 @@ li_mapping *lii_mapping_take(lii_mappings *r)
         m->engine = r->engine;
         m->timer.run = lii_mapping_poll;
         m->timer.user = m;
-        m->timer.urgency = &m->urgency;
-        m->urgency.timer = &m->timer;
+        m->timer.urgency = LII_URGENT_SOURCE;
         pthread_mutex_init(&m->turn_lock, NULL);
         lii_mapping_host(m);
         m->pacer.wake = wake_mapping;
@@ -278,7 +277,7 @@ void lii_mapping_put_back(li_mapping *m)
     if (m->function)
         lii_heap_remove(&m->function->visibility, &m->locked.visibility);
     lii_timer_withdraw(m->engine, &m->timer);
-    m->timer.urgency = &m->urgency;
+    m->timer.urgency = LII_URGENT_SOURCE;
     memset(&m->locked, 0, sizeof m->locked);
     memset(&m->info, 0, sizeof m->info);
     memset(&m->options, 0, sizeof m->options);

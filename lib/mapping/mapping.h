@@ -105,7 +105,6 @@ struct li_mapping {
     } locked;
     pthread_mutex_t turn_lock;         /* held during a turn, and while a handler's thread encodes an event; before the registry's locks */
     lii_timer timer;
-    lii_urgency urgency;
     lii_pacer pacer;                   /* of a consumer */
     lii_offer offer;                   /* engine.lock: in poll mode, while a batch could start */
     lii_outage outage;                 /* of its source */

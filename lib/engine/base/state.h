@@ -205,7 +205,7 @@ struct li_engine {
         } registries;
         lii_keys_state keys;             /* event/idempotency.c */
         lii_workers_state workers;       /* environment/workers.c, watch.c */
-        lii_spare_state spare;           /* base/timers.c, environment/workers.c: the thread for urgent timers */
+        lii_spares_state spares;         /* base/timers.c, environment/workers.c: the threads for urgent timers */
         uint64_t deliveries;     /* event/delivery.c: records on their way */
         lii_sendings_state sendings;     /* event/sender.c */
         lii_table record_lanes;  /* event/undelivered.c: by their numbers in the queue */
@@ -216,7 +216,6 @@ struct li_engine {
         li_metrics sums;         /* all rooms add to it */
     } locked;
     pthread_cond_t work;             /* lock: something to do */
-    pthread_cond_t spare_work;       /* lock: the spare thread's */
     pthread_cond_t deadline_work;    /* lock: the timekeeper's */
     pthread_cond_t changed;          /* lock: a waiter's answer, an external end, a timer that ended */
     lii_index index;                 /* function/index.c: of known.functions, for readers without the lock */

@@ -128,6 +128,10 @@ typedef struct lii_unsettled_state {
     struct lii_unsettled *first, *last;
     uint64_t n;          /* also counts those whose calls are being repeated, which are not in the list */
     lii_timer timer;
+    uint64_t due_ns;     /* of the timer */
+    pthread_t repeater;  /* runs the timer of an engine that only sends */
+    int has_repeater;
+    int is_ending;
 } lii_unsettled_state;
 
 /* The member locked.unopened. */

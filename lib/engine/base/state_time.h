@@ -37,11 +37,18 @@ typedef struct lii_timers_state {
     uint32_t watch;      /* counts the changes of watched_ns */
 } lii_timers_state;
 
-/* The member locked.spare. */
-typedef struct lii_spare_state {
-    lii_heap timers;     /* of lii_urgency; each is also in timers.heap */
+/* A spare thread, which runs the urgent timers of one kind. It is created when the first is set. */
+typedef struct lii_spare {
+    lii_heap timers;     /* by their spare_node; each is also in timers.heap */
     uint64_t wakes_ns;   /* when the thread looks again */
-    int (*spawn_locked)(li_engine *engine); /* NULL: the thread exists, or the engine has no threads */
-} lii_spare_state;
+    pthread_cond_t work;
+    int has_thread;
+} lii_spare;
+
+/* The member locked.spares. */
+typedef struct lii_spares_state {
+    lii_spare all[LII_N_SPARES];
+    int (*spawn_locked)(li_engine *engine, lii_spare *spare); /* NULL: the engine has no threads */
+} lii_spares_state;
 
 #endif

@@ -109,6 +109,8 @@ typedef struct lii_thread {
     pthread_t thread;
     lii_batch *batch;            /* NULL: none */
     lii_lane *held;              /* engine.lock: it looks there again before it does anything else; NULL: none */
+    _Atomic(struct lii_delivery *) deliveries; /* changes under engine.lock: the unfinished ones of its batch (event/delivery.c) */
+    struct lii_spare *spare;     /* of a spare thread */
     li_engine *engine;
     uint32_t state;              /* LII_THREAD_* */
     uint32_t away;               /* engine.lock: LII_AWAY_* */

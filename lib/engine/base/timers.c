@@ -3,6 +3,7 @@
  * Two heaps share one sequence: `timers`, and `deadlines` of invocations. A driven step serves both in one order; of a
  * threaded engine workers serve the first and the timekeeper the second (workers.c). */
 #include <errno.h>
+#include <stddef.h>
 #include <stdio.h>
 
 #include "base/lock.h"
@@ -112,9 +113,21 @@ li_status lii_timer_promise_locked(li_engine *engine, lii_timer *timer)
     return LI_OK;
 }
 
+static lii_spare *spare_of(li_engine *engine, const lii_timer *timer)
+{
+    return &engine->locked.spares.all[timer->urgency - 1];
+}
+
+static void leave_spare_locked(li_engine *engine, lii_timer *timer)
+{
+    if (timer->spare_node.place != 0)
+        lii_heap_remove(&spare_of(engine, timer)->timers, &timer->spare_node);
+}
+
 void lii_timer_release_locked(li_engine *engine, lii_timer *timer)
 {
     lii_heap_remove(&engine->locked.timers.heap, &timer->node);
+    leave_spare_locked(engine, timer);
     if (timer->state & TIMER_PROMISED && !(timer->state & TIMER_SET))
         engine->locked.timers.n_owed--;
     timer->state = 0;
@@ -125,8 +138,7 @@ static void left_heap_locked(li_engine *engine, lii_timer *timer)
     if ((timer->state & (TIMER_PROMISED | TIMER_SET)) == (TIMER_PROMISED | TIMER_SET))
         engine->locked.timers.n_owed++;
     timer->state &= ~(uint32_t)TIMER_SET;
-    if (timer->urgency)
-        lii_heap_remove(&engine->locked.spare.timers, &timer->urgency->node);
+    leave_spare_locked(engine, timer);
 }
 
 static li_status heap_put_locked(li_engine *engine, lii_heap *heap, lii_timer *timer, uint64_t due_ns)
@@ -151,29 +163,48 @@ static li_status heap_put_locked(li_engine *engine, lii_heap *heap, lii_timer *t
 /* An urgent timer is first left to the workers, which usually come in time. */
 #define SPARE_AFTER_NS (10 * LI_MS_NS)
 
-void lii_spare_wake_locked(li_engine *engine)
+li_status lii_spares_init(li_engine *engine)
 {
-    uint64_t due_ns = first_due(&engine->locked.spare.timers);
+    for (size_t i = 0; i < LII_N_SPARES; i++) {
+        lii_heap_init(&engine->locked.spares.all[i].timers, &engine->allocator);
+        if (lii_os_cond_init(&engine->locked.spares.all[i].work) != 0)
+            return LI_E_NOMEM;
+    }
+    return LI_OK;
+}
 
-    if (due_ns != LI_NEVER && engine->locked.spare.spawn_locked && engine->locked.spare.spawn_locked(engine) == 0)
-        engine->locked.spare.spawn_locked = NULL;
-    if (due_ns < engine->locked.spare.wakes_ns) {
-        engine->locked.spare.wakes_ns = 0;
-        pthread_cond_signal(&engine->spare_work);
+void lii_spares_fini(li_engine *engine)
+{
+    for (size_t i = 0; i < LII_N_SPARES; i++) {
+        lii_heap_fini(&engine->locked.spares.all[i].timers);
+        pthread_cond_destroy(&engine->locked.spares.all[i].work);
     }
 }
 
-/* If memory runs out here, the timer waits for a worker. */
+void lii_spare_wake_locked(li_engine *engine, lii_spare *spare)
+{
+    uint64_t due_ns = first_due(&spare->timers);
+
+    if (due_ns != LI_NEVER && !spare->has_thread && engine->locked.spares.spawn_locked)
+        spare->has_thread = engine->locked.spares.spawn_locked(engine, spare) == 0;
+    if (due_ns < spare->wakes_ns) {
+        spare->wakes_ns = 0;
+        pthread_cond_signal(&spare->work);
+    }
+}
+
+/* A mapping's turn is always left to the workers for a moment, because it may start a batch. Any other timer is taken at once if it is
+ * late already, as the next of many schedules is. If memory runs out here, the timer waits for a worker. */
 static void set_urgency_locked(li_engine *engine, lii_timer *timer, uint64_t due_ns)
 {
-    uint64_t now_ns = lii_now_ns(engine);
+    lii_spare *spare = spare_of(engine, timer);
 
-    if (due_ns < now_ns)
-        due_ns = now_ns;
+    if (timer->urgency == LII_URGENT_SOURCE && due_ns < lii_now_ns(engine))
+        due_ns = lii_now_ns(engine);
     if (due_ns < LI_NEVER - SPARE_AFTER_NS)
         due_ns += SPARE_AFTER_NS;
-    lii_heap_set(&engine->locked.spare.timers, &timer->urgency->node, due_ns, engine->locked.timers.sequence);
-    lii_spare_wake_locked(engine);
+    lii_heap_set(&spare->timers, &timer->spare_node, due_ns, engine->locked.timers.sequence);
+    lii_spare_wake_locked(engine, spare);
 }
 
 li_status lii_timer_set_locked(li_engine *engine, lii_timer *timer, uint64_t due_ns)
@@ -282,24 +313,44 @@ static void run_first_locked(li_engine *engine, lii_heap *heap)
     run_locked(engine, heap, (lii_timer *)(void *)lii_heap_pop(heap));
 }
 
-/* After a signal the thread looks again soon, so that a busy mapping does not wake it for each of its turns. */
-void lii_spare_work_locked(li_engine *engine)
+static void run_out_of_turn_locked(li_engine *engine, lii_timer *timer)
 {
-    lii_heap *urgent = &engine->locked.spare.timers;
+    lii_heap_remove(&engine->locked.timers.heap, &timer->node);
+    run_locked(engine, &engine->locked.timers.heap, timer);
+}
+
+int lii_timer_run_if_due_locked(li_engine *engine, lii_timer *timer)
+{
+    if (timer->node.place == 0 || engine->locked.timers.heap.entries[timer->node.place - 1].due > lii_now_ns(engine))
+        return 0;
+    run_out_of_turn_locked(engine, timer);
+    return 1;
+}
+
+void lii_timers_clear_locked(li_engine *engine)
+{
+    lii_heap_node *node;
+
+    while ((node = lii_heap_pop(&engine->locked.timers.heap)) != NULL)
+        leave_spare_locked(engine, (lii_timer *)(void *)node);
+}
+
+/* After a signal the thread looks again soon, so that it is not woken for each of many timers that the workers take. */
+void lii_spare_work_locked(li_engine *engine, lii_spare *spare)
+{
     uint64_t now_ns = lii_now_ns(engine);
-    uint64_t due_ns = first_due(urgent);
+    uint64_t due_ns = first_due(&spare->timers);
 
     if (due_ns <= now_ns) {
-        lii_timer *timer = ((lii_urgency *)(void *)lii_heap_pop(urgent))->timer;
+        char *node = (char *)lii_heap_pop(&spare->timers);
 
-        lii_heap_remove(&engine->locked.timers.heap, &timer->node);
-        run_locked(engine, &engine->locked.timers.heap, timer);
+        run_out_of_turn_locked(engine, (lii_timer *)(void *)(node - offsetof(lii_timer, spare_node)));
         return;
     }
-    if (engine->locked.spare.wakes_ns == 0 && due_ns > now_ns + SPARE_AFTER_NS)
+    if (spare->wakes_ns == 0 && due_ns > now_ns + SPARE_AFTER_NS)
         due_ns = now_ns + SPARE_AFTER_NS;
-    engine->locked.spare.wakes_ns = due_ns;
-    lii_clock_wait(engine->clock, &engine->spare_work, &engine->lock, due_ns);
+    spare->wakes_ns = due_ns;
+    lii_clock_wait(engine->clock, &spare->work, &engine->lock, due_ns);
 }
 
 uint64_t lii_timers_due_locked(li_engine *engine)

@@ -2,7 +2,7 @@
  *
  * Two heaps share one sequence: `timers` for all that is to be done, and `deadlines` for the time-outs of invocations. A driven
  * step serves both in one order. In a threaded engine workers serve the first and the timekeeper the second
- * (environment/workers.c). A timer runs once for each time that it is set, with no lock held unless it has keeps_lock. */
+ * (environment/workers.c). An urgent timer is also in the heap of its spare thread. A timer runs once for each time that it is set, with no lock held unless it has keeps_lock. */
 #ifndef LII_ENGINE_BASE_TIMERS_H
 #define LII_ENGINE_BASE_TIMERS_H
 
@@ -20,10 +20,15 @@ void lii_timer_release_locked(li_engine *engine, lii_timer *timer);
 /* When the first of either heap is due (LI_NEVER: it is empty), and run it: the lock is open meanwhile. */
 uint64_t lii_timers_due_locked(li_engine *engine);
 uint64_t lii_deadlines_due_locked(li_engine *engine);
-void lii_spare_wake_locked(li_engine *engine); /* starts or wakes the spare thread, if the first urgent timer needs that */
-void lii_spare_work_locked(li_engine *engine); /* runs an urgent timer that no worker has taken, or sleeps */
 void lii_timers_run_locked(li_engine *engine);
 void lii_deadlines_run_locked(li_engine *engine);
+int lii_timer_run_if_due_locked(li_engine *engine, lii_timer *timer); /* ahead of the others; 1: it has run */
+void lii_timers_clear_locked(li_engine *engine);                      /* for the engine's end */
+
+li_status lii_spares_init(li_engine *engine);
+void lii_spares_fini(li_engine *engine);
+void lii_spare_wake_locked(li_engine *engine, lii_spare *spare); /* starts or wakes its thread, if its first timer needs that */
+void lii_spare_work_locked(li_engine *engine, lii_spare *spare); /* runs an urgent timer that no worker has taken, or sleeps */
 
 static inline int lii_timers_is_stepping_locked(const li_engine *engine)
 {

@@ -1,6 +1,6 @@
 /* workers.c - the threads of a started engine. Workers run timers and synchronous invocations. A separate thread watches deadlines,
- * so that a timeout is reported even if every worker is blocked in a handler. For the same reason, an engine with mappings has a spare
- * thread, which commits offsets and handles rebalances. */
+ * so that a timeout is reported even if every worker is blocked in a handler. For the same reason, spare threads run the timers
+ * that call no handler (extend/timer.h). */
 #include "base/os.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
@@ -165,8 +165,8 @@ static void *keeper_main(void *argument)
     return NULL;
 }
 
-/* A thread in a free place. */
-static int spawn_locked(li_engine *engine, void *(*main)(void *))
+/* Creates a thread in a free place. spare is NULL unless it is a spare thread. */
+static int spawn_locked(li_engine *engine, void *(*main)(void *), lii_spare *spare)
 {
     size_t i;
     int failed;
@@ -179,6 +179,7 @@ static int spawn_locked(li_engine *engine, void *(*main)(void *))
     if (i == engine->locked.workers.n_threads)
         return -1;
     engine->locked.workers.threads[i].engine = engine;
+    engine->locked.workers.threads[i].spare = spare;
     engine->locked.workers.threads[i].state = LII_THREAD_ALIVE;
     failed = lii_spawn(&engine->locked.workers.threads[i].thread, main, &engine->locked.workers.threads[i]);
     if (failed)
@@ -193,16 +194,17 @@ static void *spare_main(void *argument)
 
     pthread_mutex_lock(&engine->lock);
     while (lii_phase(engine) != LII_PHASE_JOINING)
-        lii_spare_work_locked(engine);
+        lii_spare_work_locked(engine, self->spare);
+    self->spare->has_thread = 0;
     self->state = LII_THREAD_ENDED;
     pthread_cond_broadcast(&engine->changed);
     pthread_mutex_unlock(&engine->lock);
     return NULL;
 }
 
-static int spawn_spare_locked(li_engine *engine)
+static int spawn_spare_locked(li_engine *engine, lii_spare *spare)
 {
-    return spawn_locked(engine, spare_main);
+    return spawn_locked(engine, spare_main, spare);
 }
 
 int lii_engine_is_threaded(li_engine *engine)
@@ -225,7 +227,7 @@ uint32_t lii_engine_workers(li_engine *engine)
 static int spawn_worker_locked(li_engine *engine)
 {
     engine->locked.workers.n_alive++;
-    if (spawn_locked(engine, worker_main) == 0)
+    if (spawn_locked(engine, worker_main, NULL) == 0)
         return 0;
     engine->locked.workers.n_alive--;
     return -1;
@@ -309,8 +311,9 @@ int lii_workers_end_locked(li_engine *engine, uint64_t deadline_ns)
     atomic_store(&engine->phase, LII_PHASE_JOINING);
     pthread_cond_broadcast(&engine->work);
     pthread_cond_broadcast(&engine->deadline_work);
-    pthread_cond_broadcast(&engine->spare_work);
-    engine->locked.spare.spawn_locked = NULL;
+    for (size_t i = 0; i < LII_N_SPARES; i++)
+        pthread_cond_broadcast(&engine->locked.spares.all[i].work);
+    engine->locked.spares.spawn_locked = NULL;
     while (threads_locked(engine, LII_THREAD_ALIVE) > 0)
         if (deadline_ns == LI_NEVER)
             pthread_cond_wait(&engine->changed, &engine->lock);
@@ -327,7 +330,7 @@ int lii_workers_end_locked(li_engine *engine, uint64_t deadline_ns)
 /* Makes room for the workers, for those that limits.max_threads allows in place of stuck ones, and for the other threads. */
 static int reserve_threads_locked(li_engine *engine, uint32_t n_workers)
 {
-    enum { WORKERS_LEAST = 256, OTHERS = 4 };
+    enum { WORKERS_LEAST = 256, OTHERS = 1 + LII_N_SPARES };
     size_t n = (n_workers > WORKERS_LEAST ? n_workers : WORKERS_LEAST) + OTHERS;
     lii_thread *threads = lii_calloc(&engine->allocator, n, sizeof *threads);
 
@@ -378,7 +381,7 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
     engine->locked.workers.n_wanted = n_workers;
     lii_note_run(engine);
     atomic_store(&engine->is_threaded, 1);
-    if (spawn_locked(engine, keeper_main) != 0)
+    if (spawn_locked(engine, keeper_main, NULL) != 0)
         status = LI_E_NOMEM;
     for (i = 0; status == LI_OK && i < n_workers; i++)
         if (spawn_worker_locked(engine) != 0)
@@ -387,8 +390,9 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
         lii_workers_end_locked(engine, LI_NEVER);
         atomic_store(&engine->phase, LII_PHASE_RUNNING);
     } else {
-        engine->locked.spare.spawn_locked = spawn_spare_locked;
-        lii_spare_wake_locked(engine);
+        engine->locked.spares.spawn_locked = spawn_spare_locked;
+        for (i = 0; i < LII_N_SPARES; i++)
+            lii_spare_wake_locked(engine, &engine->locked.spares.all[i]);
     }
     pthread_mutex_unlock(&engine->lock);
     if (status != LI_OK) {

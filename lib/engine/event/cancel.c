@@ -31,6 +31,7 @@ static li_status promise_sweep_locked(li_engine *engine)
     if (lii_timer_promise_locked(engine, timer) != LI_OK)
         return LI_E_NOMEM;
     timer->run = sweep;
+    timer->urgency = LII_URGENT_STORAGE;
     timer->user = engine;
     timer->is_passive = 1;
     return LI_OK;

@@ -123,6 +123,7 @@ static int64_t offset_for_queue(void *engine)
 LII_COLD void lii_dated_init(li_engine *engine)
 {
     engine->dates.timer.run = follow_step;
+    engine->dates.timer.urgency = LII_URGENT_STORAGE;
     engine->dates.timer.user = engine;
     engine->dates.timer.is_passive = 1;
     engine->sharing.dates.offset_ms = offset_for_queue;

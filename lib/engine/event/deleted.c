@@ -108,6 +108,7 @@ static void schedule_locked(lii_lane *lane)
         return;
     if (!timer->run) {
         timer->run = timer_run;
+        timer->urgency = LII_URGENT_DESTINATION;
         timer->user = lane;
         timer->is_passive = 1;
     }

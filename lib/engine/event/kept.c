@@ -246,6 +246,7 @@ static void count_soon(li_engine *engine)
 void lii_kept_init(li_engine *engine)
 {
     engine->outcomes.kept.timer.run = count_on_timer;
+    engine->outcomes.kept.timer.urgency = LII_URGENT_STORAGE;
     engine->outcomes.kept.timer.user = engine;
 }
 

@@ -93,6 +93,7 @@ void lii_unsettled_add(li_engine *engine, const lii_lease_end *end, li_status st
 int lii_unsettled_blocks_locked(const li_engine *engine);       /* there are too many, so no lane takes events */
 /* For a shutdown: repeats the calls at least once, and for some seconds if deadline_ns (of lii_os_now_ns) allows it. */
 void lii_unsettled_flush(li_engine *engine, uint64_t deadline_ns);
+void lii_unsettled_end_thread(li_engine *engine);               /* before the engine is freed */
 void lii_unsettled_free(li_engine *engine);
 
 #endif

@@ -222,6 +222,7 @@ static li_status get_lane_locked(li_engine *engine, const char *name, record_lan
     }
     lane->engine = engine;
     lane->timer.run = run_lane;
+    lane->timer.urgency = LII_URGENT_DESTINATION;
     lane->timer.user = lane;
     lane->due_ns = LI_NEVER;
     lane->number = number;

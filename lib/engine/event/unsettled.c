@@ -6,8 +6,8 @@
  * the lane takes no events, because it might get the same one. Other events keep running until UNSETTLED_MAX leases are
  * unsettled. That limit also bounds the work that a restart during the outage repeats.
  *
- * The calls are repeated by a worker or a step, so they wait while all workers run handlers. The timekeeper would be
- * free, but a queue that blocks must not delay timeouts. */
+ * An urgent timer repeats the calls. An engine that only sends runs no timers, so its first unsettled lease starts a
+ * thread for this one. */
 #include "base/cold.h"
 #include "base/invariant.h"
 #include "base/list.h"
@@ -52,7 +52,7 @@ int lii_unsettled_blocks_locked(const li_engine *engine)
 
 /* ---- adding */
 
-/* The health check shows the failure until finish ends it, because busy workers may not repeat the call for long. */
+/* The health check shows the failure until finish ends it, because a step may not repeat the call for long. */
 static void report_until_settled(li_engine *engine, const lii_lease_end *end, li_status status)
 {
     const lii_failure failure = { .status = status, .again_ms = UINT64_MAX };
@@ -60,12 +60,42 @@ static void report_until_settled(li_engine *engine, const lii_lease_end *end, li
     lii_outage_report(&engine->outages.queue, method_of(end), &failure);
 }
 
+/* Runs the timer until the engine begins to run, or is freed. */
+static void *repeater_main(void *user)
+{
+    li_engine *engine = user;
+    lii_unsettled_state *all = &engine->locked.unsettled;
+
+    pthread_mutex_lock(&engine->lock);
+    while (!all->is_ending && !lii_engine_has_run(engine)) {
+        if (!lii_timer_run_if_due_locked(engine, &all->timer))
+            lii_clock_wait(engine->clock, &engine->changed, &engine->lock, all->timer.node.place ? all->due_ns : LI_NEVER);
+    }
+    pthread_mutex_unlock(&engine->lock);
+    return NULL;
+}
+
+static void wake_repeater_locked(li_engine *engine)
+{
+    lii_unsettled_state *all = &engine->locked.unsettled;
+    int can_wait = LII_OS_HAS_THREADS && !engine->is_virtual && lii_clock_can_wait(engine->clock);
+
+    if (!can_wait || all->is_ending || lii_engine_has_run(engine))
+        return;
+    if (!all->has_repeater)
+        all->has_repeater = lii_spawn(&all->repeater, repeater_main, engine) == 0;
+    pthread_cond_broadcast(&engine->changed);
+}
+
 static void arm_locked(li_engine *engine, uint64_t wait_ms)
 {
-    lii_timer *timer = &engine->locked.unsettled.timer;
+    lii_unsettled_state *all = &engine->locked.unsettled;
 
-    if (timer->node.place == 0 && !engine->is_freeing) /* it is promised, so this cannot fail */
-        lii_timer_set_locked(engine, timer, lii_now_ns(engine) + wait_ms * LI_MS_NS);
+    if (all->timer.node.place != 0 || engine->is_freeing)
+        return;
+    all->due_ns = lii_now_ns(engine) + wait_ms * LI_MS_NS;
+    lii_timer_set_locked(engine, &all->timer, all->due_ns); /* it is promised, so this cannot fail */
+    wake_repeater_locked(engine);
 }
 
 /* Without memory to remember the call, only the end of the lease can bring the event back. */
@@ -233,19 +263,40 @@ static int settle_all(li_engine *engine)
     return 1;
 }
 
+/* An engine that only sends has no step that would commit the calls. */
 static void run(lii_timer *timer)
 {
-    settle_all(timer->user);
+    li_engine *engine = timer->user;
+
+    settle_all(engine);
+    if (!lii_engine_has_run(engine))
+        lii_engine_flush_queue(engine);
 }
 
 li_status lii_unsettled_init(li_engine *engine)
 {
     engine->locked.unsettled.timer.run = run;
+    engine->locked.unsettled.timer.urgency = LII_URGENT_STORAGE;
     engine->locked.unsettled.timer.user = engine;
     return lii_timer_promise_locked(engine, &engine->locked.unsettled.timer);
 }
 
 /* ---- the end of the engine */
+
+LII_COLD void lii_unsettled_end_thread(li_engine *engine)
+{
+    lii_unsettled_state *all = &engine->locked.unsettled;
+    int had_repeater;
+
+    pthread_mutex_lock(&engine->lock);
+    had_repeater = all->has_repeater;
+    all->has_repeater = 0;
+    all->is_ending = 1;
+    pthread_cond_broadcast(&engine->changed);
+    pthread_mutex_unlock(&engine->lock);
+    if (had_repeater)
+        pthread_join(all->repeater, NULL);
+}
 
 static void pause_until(li_engine *engine, uint64_t until_ns)
 {

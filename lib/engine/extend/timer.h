@@ -9,7 +9,17 @@
 
 #include "base/heap.h"
 
-/* A timer of the engine's one heap: run(timer) is called without any lock, by a step or a worker, once for each set, in
+/* Which thread runs a timer that no worker has taken in time. Each kind has its own spare thread, because each can block on
+ * something else. An urgent timer must call no handler. */
+typedef enum lii_urgency {
+    LII_NOT_URGENT,         /* it waits for a worker */
+    LII_URGENT_SOURCE,      /* it calls a mapping's source */
+    LII_URGENT_STORAGE,     /* it calls the queue or the store */
+    LII_URGENT_DESTINATION  /* it may call a destination, or a caller's callback */
+} lii_urgency;
+enum { LII_N_SPARES = LII_URGENT_DESTINATION };
+
+/* A timer of the engine's one heap: run(timer) is called without any lock, by a step or a thread of the engine, once for each set, in
  * order of (due, sequence of the set). Zero it, fill run and user, then set. It may be set again from inside run. */
 typedef struct lii_timer {
     lii_heap_node node;
@@ -21,14 +31,9 @@ typedef struct lii_timer {
     atomic_short is_passive;   /* 1: it repeats for ever, or waits for someone outside, so li_engine_pending does not count it */
     const char *function;      /* the function of a mapping, for li_engine_pending; NULL for other timers */
     pthread_t runner;   /* the engine's */
-    struct lii_urgency *urgency; /* NULL: it waits for a worker */
+    lii_urgency urgency;       /* change it only while the timer is not set */
+    lii_heap_node spare_node;  /* the engine's */
 } lii_timer;
-
-/* If a timer points to one of these, a spare thread runs it while all workers are busy. It must call no handler. */
-typedef struct lii_urgency {
-    lii_heap_node node;
-    lii_timer *timer;
-} lii_urgency;
 
 /* Set or move. LI_E_NOMEM: not set; cannot happen for a timer that is set, runs, or has been reserved. */
 li_status lii_timer_set(li_engine *engine, lii_timer *timer, uint64_t due_ns);

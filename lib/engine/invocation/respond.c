@@ -66,8 +66,10 @@ LII_COLD void lii_postpone_locked(li_invocation *inv)
         lii_timer_set_locked(engine, &engine->again, lii_now_ns(engine) + LII_POSTPONED_MS * LI_MS_NS);   /* promised: cannot fail */
 }
 
+/* An invocation that has its response needs no worker. Any other is about to run its handler. */
 void lii_post_locked(li_invocation *inv)
 {
+    inv->deadline.urgency = atomic_load(&inv->state) == LII_INV_COMPLETING ? LII_URGENT_DESTINATION : LII_NOT_URGENT;
     if (lii_timer_set_locked(inv->engine, &inv->deadline, lii_now_ns(inv->engine)) != LI_OK)
         lii_postpone_locked(inv);
 }

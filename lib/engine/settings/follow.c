@@ -336,6 +336,7 @@ static void catch_up_run(lii_timer *timer)
 void lii_follower_automate(li_engine *engine)
 {
     engine->follower->timer.run = catch_up_run;
+    engine->follower->timer.urgency = LII_URGENT_STORAGE;
     engine->follower->timer.user = engine;
     engine->catch_up = catch_up;
     atomic_store(&engine->refresh, refresh_settings);

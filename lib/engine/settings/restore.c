@@ -346,6 +346,7 @@ static void open_later_locked(li_engine *engine, const char *lane, uint64_t due_
     }
     if (!timer->run) {
         timer->run = open_again;
+        timer->urgency = LII_URGENT_STORAGE;
         timer->user = engine;
     }
     if (timer->node.place == 0)

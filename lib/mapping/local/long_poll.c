@@ -208,6 +208,7 @@ static polled_queue *find_or_add(polls *all, li_local_queue *queue)
         q->all = all;
         q->queue = queue;
         q->timer.run = serve;
+        q->timer.urgency = LII_URGENT_STORAGE;
         q->timer.user = q;
         q->next = all->first;
         all->first = q;
