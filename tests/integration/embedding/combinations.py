@@ -323,11 +323,8 @@ class Scenario:
         times = self.random.randint(1, 2 if waits_a_second else 4)
         self.model.has_faults = True
         self.model.may_fail_acks |= method in ("ack", "any")
-        # Only a worker or a step repeats a failed ack or delay. A sender has neither, and would keep the job leased.
-        needs_worker = method in ("ack", "delay", "any")
         for name in self.cluster.processes:
-            if self.model.workers[name] or not needs_worker:
-                self.cluster.tell(name, "faults", method, kind, times)
+            self.cluster.tell(name, "faults", method, kind, times)
 
     # ---- the steps
 

@@ -1065,6 +1065,49 @@ START_TEST(test_rel_110_workers_and_a_poll_loop_repeat_an_ack)
 }
 END_TEST
 
+START_TEST(test_rel_110_an_engine_that_only_sends_repeats_an_ack_and_a_delay)
+{
+    open_on_real_clock(0);
+    OK(send_plain_job());
+    fail_calls(_i ? "queue.delay" : "queue.ack", 3, LI_E_IO);
+    ck_assert_int_eq(_i ? li_job_run_now(w.engine, &job, NULL) : cancel_job(), LI_E_UNKNOWN);
+    WAIT_UNTIL(counts().leased == 0 && li_engine_check_backends(w.engine, NULL) == LI_OK);
+    ck_assert_int_eq(count_failures(), 3);
+    ck_assert_uint_eq(counts().pending, (uint64_t)_i);
+    ck_assert_int_eq(n_runs, 0);
+    free_world();
+}
+END_TEST
+
+static atomic_int is_held_up;
+
+static int32_t hold_worker(li_invocation *invocation, void *environment, void *user)
+{
+    (void)invocation;
+    (void)environment;
+    (void)user;
+    is_held_up = 1;
+    WAIT_WHILE(is_held_up) poll(NULL, 0, 2);
+    return LI_DONE;
+}
+
+START_TEST(test_rel_110_an_ack_is_repeated_while_all_workers_are_busy)
+{
+    open_on_real_clock(1);
+    add_function(w.engine, "long", hold_worker, NULL);
+    fail_calls("queue.ack", ALWAYS, LI_E_IO);
+    OK(send_plain_job());
+    WAIT_UNTIL(count_failures() > 0);
+    OK(li_invoke_event(w.engine, "long", LI_Z, "{}", LI_Z, NULL, NULL, NULL));
+    WAIT_UNTIL(is_held_up);
+    recover();
+    WAIT_UNTIL(counts().succeeded == 1);
+    is_held_up = 0;
+    OK(li_engine_stop(w.engine, 60000, NULL, NULL));
+    free_world();
+}
+END_TEST
+
 START_TEST(test_rel_110_workers_stop_during_an_outage_and_leave_the_job_in_the_queue)
 {
     open_on_real_clock(2);
@@ -1151,6 +1194,8 @@ Suite *suite_outages(void)
     tcase_set_timeout(real, 60);
     tcase_add_checked_fixture(real, reset, NULL);
     tcase_add_loop_test(real, test_rel_110_workers_and_a_poll_loop_repeat_an_ack, 0, 2);
+    tcase_add_loop_test(real, test_rel_110_an_engine_that_only_sends_repeats_an_ack_and_a_delay, 0, 2);
+    tcase_add_test(real, test_rel_110_an_ack_is_repeated_while_all_workers_are_busy);
     tcase_add_test(real, test_rel_110_workers_stop_during_an_outage_and_leave_the_job_in_the_queue);
     tcase_add_test(real, test_rel_110_an_error_of_open_goes_to_the_caller);
     tcase_add_loop_test(real, test_silence_is_logged_without_a_health_check, 0, 2);
