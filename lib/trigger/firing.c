@@ -5,6 +5,7 @@
 
 #include "base/dates.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "schedule/next.h"
 #include "trigger/dispatch.h"
 #include "trigger/forward.h"
@@ -431,15 +432,15 @@ static void report_delayed(const lii_delayed *d)
 {
     const li_trigger *t = d->trigger;
     const lii_loss loss = { .kind = LII_LOSS_TRIGGER_EVENT, .function = lii_trigger_label(t), .count = 1 };
+    const char *why = lii_firing_of(t)->window_ms > 0 ? "within its flexible time window" : "for a worker";
 
     if (d->run.open)
         lii_log(lii_engine_logger(t->engine), LI_LOG_WARN,
-                "%s: an event of trigger %s is left to the next start when the process exits: it is waiting in memory within its flexible time window",
-                loss.function, t->id);
+                "%s: an event of trigger %s is left to the next start when the process exits: it is waiting in memory %s", loss.function,
+                t->id, why);
     else
-        lii_loss_report(t->engine, &loss,
-                        "%s: an event of trigger %s is lost when the process exits: it is waiting in memory within its flexible time window",
-                        loss.function, t->id);
+        lii_loss_report(t->engine, &loss, "%s: an event of trigger %s is lost when the process exits: it is waiting in memory %s",
+                        loss.function, t->id, why);
 }
 
 uint64_t lii_delayed_unstored_locked(const lii_triggers *r)
@@ -603,7 +604,8 @@ static void send_run(li_trigger *t, grid_run run)
         conclude_run(t, run, LI_E_NOMEM);
         return;
     }
-    *d = (lii_delayed){ .timer = { .run = sending_over, .user = d, .is_once = 1 }, .trigger = t, .run = run, .is_sent = 1, .n_awaited = 2 };
+    *d = (lii_delayed){ .trigger = t, .run = run, .is_sent = 1, .n_awaited = 2 };
+    d->timer = (lii_timer){ .run = sending_over, .user = d, .is_once = 1, .urgency = LII_URGENT_STORAGE };
     pthread_mutex_lock(&r->locked.lock);
     link_delayed_locked(r, d);
     pthread_mutex_unlock(&r->locked.lock);
@@ -680,22 +682,32 @@ static uint64_t draw_ms(li_engine *engine, uint64_t window_ms)
     return random % window_ms;
 }
 
-/* 0: there is no memory to put it off; it fires at once, which is in its window too. */
+/* A run that is a synchronous call may enter its handler on the thread that fires it. */
+static int needs_worker(const li_trigger *t)
+{
+    return t->type != LI_EVENT || t->kind->code->fired;
+}
+
+/* Fires the run from a timer of its own, at a time in its window. Returns 0 without memory; it then fires at once. */
 static int put_off(lii_triggers *r, li_trigger *t, grid_run run, uint64_t window_ms)
 {
     lii_delayed *d = lii_zalloc(r->allocator, sizeof *d);
+    uint64_t date_ms = run.at_ms;
     li_status status;
 
     if (!d)
         return 0;
+    if (window_ms > 0)
+        date_ms += draw_ms(r->engine, window_ms);
     d->timer.run = delay_over;
+    d->timer.urgency = needs_worker(t) ? LII_NOT_URGENT : LII_URGENT_STORAGE;
     d->timer.user = d;
     d->timer.is_once = 1;
     d->trigger = t;
     d->run = run;
     pthread_mutex_lock(&r->locked.lock);
     link_delayed_locked(r, d);
-    status = lii_timer_set(r->engine, &d->timer, ns_of_date(r, run.at_ms + draw_ms(r->engine, window_ms)));
+    status = lii_timer_set(r->engine, &d->timer, ns_of_date(r, date_ms));
     if (status != LI_OK)
         unlink_delayed_locked(r, d);
     pthread_mutex_unlock(&r->locked.lock);
@@ -735,6 +747,21 @@ static uint64_t missed_before_ms(const lii_firing *f, uint64_t now_ms)
         return late_ms;
     latest_ms = last_due_ms(f, now_ms);
     return latest_ms < late_ms && latest_ms + f->window_ms >= late_ms ? latest_ms : late_ms;
+}
+
+/* Reports the runs from first_ms on that the schedule has passed without an event of their own. */
+static void report_skipped(const li_trigger *t, grid_run run, uint64_t first_ms)
+{
+    const lii_loss loss = { .kind = LII_LOSS_SCHEDULED_RUN, .function = lii_trigger_label(t), .count = 1 };
+    char first[LII_TIME_SIZE];
+    char last[LII_TIME_SIZE];
+
+    if (run.at_ms == run.last_ms)
+        return;
+    lii_time_ms(first_ms, first);
+    lii_time_ms(run.last_ms, last);
+    lii_loss_report(t->engine, &loss, "%s: trigger %s has missed its runs from %s to %s, %s", loss.function, t->id, first, last,
+                    run.at_ms ? "and makes one run for all of them" : "and skips them");
 }
 
 /* Takes the run that is due, and moves the schedule on. */
@@ -803,16 +830,18 @@ static void park_locked(lii_triggers *r, li_trigger *t)
     t->is_parked = 1;
 }
 
-/* Each call handles one schedule, so that other timers get their turn in between. */
+/* Each call handles one schedule, so that other timers get their turn in between. It needs no worker. */
 void lii_firing_run(lii_timer *timer)
 {
     lii_triggers *r = timer->user;
     uint64_t now_ms = li_engine_now_ms(r->engine);
     grid_run run = { 0, 0, 0, NULL };
     li_status status = LI_OK;
+    uint64_t first_ms = 0;
     uint64_t window_ms;
     li_trigger *t;
     int is_doubled;
+    int must_wait;
 
     pthread_mutex_lock(&r->locked.lock);
     t = first_due_locked(r, now_ms);
@@ -823,8 +852,10 @@ void lii_firing_run(lii_timer *timer)
         park_locked(r, t);
     else if (t && needs_last_run_locked(t, now_ms))
         status = check_last_run_locked(r, t);
-    if (t && status == LI_OK && t == first_due_locked(r, now_ms))
+    if (t && status == LI_OK && t == first_due_locked(r, now_ms)) {
+        first_ms = lii_firing_of(t)->next_ms;
         run = take_run_locked(r, t, now_ms);
+    }
     if (status == LI_OK)
         set_timer_locked(r);
     else
@@ -835,7 +866,9 @@ void lii_firing_run(lii_timer *timer)
     if (is_doubled)
         lii_trigger_warn(t, "this undeclared schedule fires in addition to the declared one; "
                             "if it is obsolete, call li_engine_prune or li_trigger_remove");
+    report_skipped(t, run, first_ms);
     window_ms = lii_firing_of(t)->window_ms;
-    if (!run.at_ms || !window_ms || !put_off(r, t, run, window_ms))
+    must_wait = window_ms > 0 || (needs_worker(t) && lii_engine_is_threaded(r->engine));
+    if (!run.at_ms || !must_wait || !put_off(r, t, run, window_ms))
         fire(t, run);
 }

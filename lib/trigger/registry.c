@@ -281,6 +281,7 @@ static void *registry_make(li_engine *engine)
     r->engine = engine;
     r->allocator = allocator;
     r->timer.run = lii_firing_run;
+    r->timer.urgency = LII_URGENT_STORAGE;
     r->timer.user = r;
     r->timer.is_passive = 1;
     r->superseding.run = lii_supersede_run;

@@ -32,6 +32,7 @@ static const loss_rule loss_rules[LII_N_LOSS_KINDS] = {
     [LII_LOSS_UNSTORED_EVENTS] = { .is_total = 1, .is_info_in_tests = 1 },
     [LII_LOSS_UNSTORED_MESSAGES] = { .is_total = 1, .is_info_in_tests = 1 },
     [LII_LOSS_UNSTORED_RECORDS] = { .is_total = 1, .is_info_in_tests = 1 },
+    [LII_LOSS_SCHEDULED_RUN] = { .what = "schedules that have missed runs" },
 };
 
 static const li_logger *logger_or_stderr(const li_engine *engine)
@@ -61,6 +62,7 @@ static void await_left_out_locked(li_engine *engine, lii_loss_limit *limit)
         return;
     if (!limit->timer.run) {
         limit->timer.run = left_out_timer_run;
+        limit->timer.urgency = LII_URGENT_STORAGE;
         limit->timer.user = engine;
         limit->timer.is_passive = 1;
     }

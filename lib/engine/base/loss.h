@@ -22,6 +22,7 @@ typedef enum lii_loss_kind {
     LII_LOSS_UNSTORED_EVENTS, /* this and the next two are only in memory when the engine ends */
     LII_LOSS_UNSTORED_MESSAGES,
     LII_LOSS_UNSTORED_RECORDS,
+    LII_LOSS_SCHEDULED_RUN, /* a schedule has skipped it, or has merged it with other missed runs */
     LII_N_LOSS_KINDS
 } lii_loss_kind;
 

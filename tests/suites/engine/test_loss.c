@@ -351,6 +351,21 @@ START_TEST(test_a_trigger_loses_an_event)
 }
 END_TEST
 
+START_TEST(test_a_schedule_skips_its_runs_or_makes_one_for_all)
+{
+    open_engine(_i % N_MODES);
+    add_charge();
+    MUST(li_function_pause(engine, "charge", LI_Z, &err));
+    MUST(li_config_set(engine, "schedule.missed_once", _i / N_MODES, &err));
+    MUST(li_function_on_schedule(engine, "charge", "rate(1 hour)", &err));
+    pass_ms(3600000);
+    check_count(standard_error(), "missed", 0);
+    check_count(logged, "missed", 0);
+    pass_ms(9000000);
+    check_reported(_i / N_MODES ? "and makes one run for all of them" : "and skips them");
+}
+END_TEST
+
 START_TEST(test_an_engine_ends_with_a_waiting_event_of_a_trigger)
 {
     open_engine(_i);
@@ -740,6 +755,7 @@ Suite *suite_loss(void)
     tcase_add_loop_test(all, test_a_destination_refuses_a_record, 0, N_MODES);
     tcase_add_test(all, test_delivered_cancelled_and_finished_work_is_no_loss);
     tcase_add_loop_test(all, test_a_trigger_loses_an_event, 0, N_MODES);
+    tcase_add_loop_test(all, test_a_schedule_skips_its_runs_or_makes_one_for_all, 0, 2 * N_MODES);
     tcase_add_loop_test(all, test_an_engine_ends_with_a_waiting_event_of_a_trigger, 0, N_MODES);
     tcase_add_loop_test(all, test_a_mapping_discards_records, 0, N_MODES);
     tcase_add_loop_test(all, test_a_mapping_ignores_reported_failures, 0, N_MODES);
