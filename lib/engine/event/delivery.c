@@ -1,12 +1,16 @@
 /* delivery.c - the end of an event that has to wait for others: it stores the outcome, sends the record and the dead letter
  * through sender.c, and only then removes the event from the queue. ending.c calls it. A slow target delays only its own event.
  *
+ * A worker finishes the deliveries of its batch before it takes more events, as far as they wait only for the queue. The rest is
+ * done by urgent timers, so no delivery waits for a free worker.
+ *
  * With delivery.queued, a record that its target cannot take now goes to undelivered.c, and the event ends. Otherwise, or if the
  * queue refuses the record, the event stays leased and the record waits here. At limits.deliveries, a lane with such a refused record
  * starts no more events. Returning the event to the queue instead would run its handler again, because the queue in memory stores no
  * outcome, and SQLite reads outcomes only when it is opened. A failed event that the store cannot take now waits here in the same way. */
 #include <stdio.h>
 
+#include "base/cold.h"
 #include "base/invariant.h"
 #include "base/log.h"
 #include "engine/base/history.h"
@@ -42,6 +46,9 @@ typedef struct lii_delivery {
     int is_held;                 /* engine.lock: the queue or the store has refused it, and it waits for the timer */
     int was_refused;             /* engine.lock: it is counted in its lane's n_refused */
     struct lii_delivery *next;   /* in list_held_locked */
+    lii_thread *worker;          /* engine.lock: it is in the list of this worker; or NULL */
+    struct lii_delivery *next_of_worker;
+    int has_unique_key;
     int is_taken;                /* by a target or by the queue */
     char arn[400];
     char id[LI_ID_TEXT_SIZE];
@@ -61,6 +68,33 @@ static const char *target_of(const lii_delivery *d)
     return d->stage == STAGE_DESTINATION ? d->targets.on_result : d->targets.dead_letter;
 }
 
+static void join_worker_locked(lii_delivery *d)
+{
+    lii_thread *worker = lii_self;
+
+    if (!worker || worker->engine != d->engine || !worker->batch)
+        return;
+    d->worker = worker;
+    d->next_of_worker = atomic_exchange(&worker->deliveries, d);
+}
+
+/* The list has at most the events of one batch. */
+static void leave_worker_locked(lii_delivery *d)
+{
+    lii_delivery *before;
+
+    if (!d->worker)
+        return;
+    before = atomic_load(&d->worker->deliveries);
+    while (before != d && before->next_of_worker != d)
+        before = before->next_of_worker;
+    if (before == d)
+        atomic_store(&d->worker->deliveries, d->next_of_worker);
+    else
+        before->next_of_worker = d->next_of_worker;
+    d->worker = NULL;
+}
+
 static void delivery_free(lii_delivery *d)
 {
     li_engine *engine = d->engine;
@@ -76,6 +110,7 @@ static void delivery_free(lii_delivery *d)
         d->ending.lane->n_refused--;
         lii_lane_arm_locked(d->ending.lane, lii_now_ns(engine));
     }
+    leave_worker_locked(d);
     lii_timer_release_locked(engine, &d->timer);
     lii_free(&engine->allocator, d);     /* first: without deliveries the engine may be freed */
     engine->locked.deliveries--;
@@ -220,6 +255,23 @@ static void wait_for_store(lii_delivery *d)
 
 /* ---- the stages */
 
+/* The event has its unique key until the delivery ends, so it does not wait for a server or a disk other than the queue's. */
+static int stores_record_first(const lii_delivery *d)
+{
+    li_status status = LI_OK;
+    lii_target_entry *entry;
+    int is_external;
+
+    if (!d->has_unique_key || !lii_undelivered_is_on(d->engine))
+        return 0;
+    entry = lii_destination_find(d->engine, target_of(d), &status);
+    if (!entry)
+        return 0;
+    is_external = lii_destination_is_external(entry);
+    lii_destination_release(d->engine, entry);
+    return is_external;
+}
+
 /* Sends the record of the next stage that has a target, or ends the delivery. */
 static void send_next(lii_delivery *d)
 {
@@ -233,7 +285,10 @@ static void send_next(lii_delivery *d)
     }
     fill_record(d, &d->sending.record);
     d->sending.n_attempts = 0;
-    lii_send(&d->sending);
+    if (stores_record_first(d))
+        lii_send_through_queue(&d->sending);
+    else
+        lii_send(&d->sending);
 }
 
 static void attempting(lii_sending *sending)
@@ -349,6 +404,39 @@ static void delivery_run(lii_timer *timer)
         lii_send(&d->sending);
 }
 
+/* ---- the end of a worker's batch */
+
+/* Goes on with one of the worker's deliveries that has got its response. Returns 0 if none has. */
+static int advance_one_locked(lii_thread *worker)
+{
+    for (lii_delivery *d = atomic_load(&worker->deliveries); d; d = d->next_of_worker)
+        if (lii_timer_run_if_due_locked(d->engine, &d->timer) || lii_timer_run_if_due_locked(d->engine, &d->sending.timer))
+            return 1;
+    return 0;
+}
+
+/* The deliveries of a batch share their commits. There is one for the outcome, and up to two for each of the two targets. */
+LII_COLD void lii_deliveries_finish(lii_thread *worker)
+{
+    enum { COMMITS_MOST = 5 };
+    li_engine *engine = worker->engine;
+    int has_advanced = 1;
+    lii_delivery *d;
+
+    for (int i = 0; i < COMMITS_MOST && has_advanced && atomic_load(&worker->deliveries); i++) {
+        lii_engine_flush_queue(engine);
+        pthread_mutex_lock(&engine->lock);
+        has_advanced = advance_one_locked(worker);
+        while (advance_one_locked(worker))
+            continue;
+        pthread_mutex_unlock(&engine->lock);
+    }
+    pthread_mutex_lock(&engine->lock);
+    while ((d = atomic_load(&worker->deliveries)) != NULL)
+        leave_worker_locked(d);
+    pthread_mutex_unlock(&engine->lock);
+}
+
 /* ---- a shutdown */
 
 /* Links the held deliveries through next, and returns the first. */
@@ -407,6 +495,14 @@ void lii_deliveries_give_back(li_engine *engine)
 
 /* ---- beginning */
 
+/* The lease of an attempt may have been lost, and its tail with it. */
+static int has_unique_key(const lii_ending *e)
+{
+    if (e->invocation)
+        return e->invocation->has_unique_key;
+    return e->tail && lii_tail_find(e->tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY).len > 0;
+}
+
 /* Creates a delivery without its record. Returns NULL if memory runs out, or at limits.deliveries unless delivery.queued is set. */
 static lii_delivery *delivery_new(li_engine *engine, const lii_ending *e, li_status *status)
 {
@@ -423,13 +519,16 @@ static lii_delivery *delivery_new(li_engine *engine, const lii_ending *e, li_sta
         lii_free(&engine->allocator, d);
         d = NULL;
     }
-    if (d)
+    if (d) {
+        d->engine = engine;
         engine->locked.deliveries++;
+        join_worker_locked(d);
+    }
     pthread_mutex_unlock(&engine->lock);
     if (!d)
         return NULL;
-    d->engine = engine;
     d->timer.run = delivery_run;
+    d->timer.urgency = LII_URGENT_DESTINATION;
     d->timer.user = d;
     d->timer.is_once = 1;
     d->stage = STAGE_RESOLVING;
@@ -442,6 +541,7 @@ static lii_delivery *delivery_new(li_engine *engine, const lii_ending *e, li_sta
     lii_record_error_message(e, d->message, sizeof d->message);
     if (e->invocation)
         trace = lii_slice(li_invocation_get_trace(e->invocation), LI_Z);
+    d->has_unique_key = has_unique_key(e);
     d->ending.invocation = NULL;
     d->trace = trace.len > 0 ? lii_copy_text(&engine->allocator, trace.ptr, trace.len) : NULL;
     *status = trace.len > 0 && !d->trace ? LI_E_NOMEM : lii_sending_init(&d->sending, engine, &delivery_owner);

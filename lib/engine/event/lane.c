@@ -251,6 +251,8 @@ static void run_batch_of(lii_thread *worker, lii_batch *batch, int what, uint64_
     lii_batch_run(batch, what);
     lii_watch_batch_end(worker);
     worker->batch = NULL;
+    if (atomic_load_explicit(&worker->deliveries, memory_order_relaxed))
+        lii_deliveries_finish(worker);
 }
 
 /* The same, and whether a worker that may hold the lane does so, from here to its next turn. A look that comes after the exchange

@@ -112,6 +112,7 @@ static inline int lii_has_targets(const lii_ending_targets *targets)
     return targets->on_result[0] || targets->dead_letter[0];
 }
 
+void lii_deliveries_finish(lii_thread *worker); /* those of its batch, as far as they wait only for the queue */
 /* extended is the result of extending the lease. resolved is the lease if the queue has the outcome already, or else NULL.
  * After an error, nothing has happened. */
 li_status lii_delivery_start(const lii_ending *ending, const lii_ending_targets *targets, li_status extended, const li_lease *resolved);

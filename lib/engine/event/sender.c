@@ -275,7 +275,7 @@ static void responded(void *user, li_status status)
     sending_state from;
 
     pthread_mutex_lock(&engine->lock);
-    if (s->entry) /* not on the timer, which may wait for a worker */
+    if (s->entry) /* not on the timer, which may be late */
         lii_outage_end_call(&s->entry->outage, LII_ASYNC_PUT);
     s->response = status;
     from = move_locked(s, s->state == SENDING_ORPHANED ? SENDING_IDLE : SENDING_RESPONDED);
@@ -457,6 +457,15 @@ void lii_send(lii_sending *s)
     }
 }
 
+void lii_send_through_queue(lii_sending *s)
+{
+    s->error[0] = '\0';
+    s->status = LI_OK;
+    s->obstacle = LII_OBSTACLE_NONE;
+    s->wait_ms = 0;
+    add_to_queue(s);
+}
+
 void lii_send_again(lii_sending *s)
 {
     wait_in(s, SENDING_WAITING, s->wait_ms * LI_MS_NS);
@@ -486,6 +495,7 @@ li_status lii_sending_init(lii_sending *s, li_engine *engine, const lii_sending_
     s->engine = engine;
     s->owner = owner;
     s->timer.run = run_timer;
+    s->timer.urgency = LII_URGENT_DESTINATION;
     s->timer.user = s;
     s->timer.is_once = 1;
     pthread_mutex_lock(&engine->lock);

@@ -85,6 +85,7 @@ struct lii_sending {
 li_status lii_sending_init(lii_sending *sending, li_engine *engine, const lii_sending_owner *owner);
 void lii_sending_fini(lii_sending *sending);
 void lii_send(lii_sending *sending);       /* makes one attempt, on this thread */
+void lii_send_through_queue(lii_sending *sending); /* leaves it to the engine's queue; needs lii_undelivered_is_on */
 void lii_send_again(lii_sending *sending); /* makes one after wait_ms, on a timer */
 const char *lii_sending_why(const lii_sending *sending); /* describes the last failure */
 int lii_sendings_are_too_many(li_engine *engine);        /* more than limits.deliveries */

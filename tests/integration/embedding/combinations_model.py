@@ -270,8 +270,6 @@ class Model:
             return job.kind in ("quick", "failing")
         if job.is_distant or job.is_optional:
             return False
-        if job.may_fail() and job.last_process in self.busy_processes():  # only that process can send its record
-            return False
         earlier = [other for other in self.with_key_of(job) if other.number < job.number and not other.is_gone]
         if any(job.key[0] == "replace" or other.is_withdrawn for other in earlier):
             return False
