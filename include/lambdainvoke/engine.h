@@ -229,6 +229,7 @@ LI_API li_status li_engine_check(li_engine *engine, li_error *err);
  * It also fails if a function has due events or outbox rows, and none has started for 45 real seconds while the engine runs or drains.
  * A pause or a rate limit explains such a wait. So does a concurrency limit, or all workers or callers in poll mode, being held by handlers inside
  * their timeouts or by another process. A shared queue's functions count only where they have a handler, and a virtual clock's never do.
+ * In a stored engine or a job queue, it fails while an attempt waits for a handler that has timed out.
  * A mapping fails the check if it has work and makes no progress, or lacks its on-failure destination.
  * In a stored engine or a job queue, so does a local queue of dead letters that has reached half of max_messages or limits.local_queue_bytes.
  * With a durable queue, or in a job queue, it fails once failed events and waiting records fill half of limits.queued_events or

@@ -4,7 +4,11 @@
  * The invocation and its input are borrowed: they are valid until the handler returns LI_DONE or LI_FAILED. A handler that
  * returns LI_PENDING keeps the invocation until it completes it, once, by respond, fail or exit, from any thread; its input
  * lives until then or until the time-out (li_invocation_is_cancelled), whichever is first. One that wants to touch the
- * invocation after its completion retains it first. A completion after the deadline is discarded and counted (REL-17). */
+ * invocation after its completion retains it first. A completion after the deadline is discarded and counted (REL-17).
+ *
+ * In a stored engine or a job queue, the attempt of an event or a batch lasts until its handler returns LI_DONE or LI_FAILED, even after the
+ * deadline. A late success counts unless li_invocation_is_cancelled has returned 1, and a late snooze always does. Without a unique key or an
+ * order to keep, the attempt fails 15 minutes after its deadline. Durable functions and executors fail at the deadline. */
 #ifndef LAMBDAINVOKE_INVOCATION_H
 #define LAMBDAINVOKE_INVOCATION_H
 
@@ -58,7 +62,8 @@ LI_API const char *li_invocation_get_initialization_type(const li_invocation *in
 LI_API uint64_t li_invocation_get_deadline_ms(const li_invocation *invocation);   /* Unix milliseconds */
 LI_API uint64_t li_invocation_remaining_ms(const li_invocation *invocation);      /* 0 when passed */
 /* Returns 1 if the deadline has passed, the caller has gone, or li_job_cancel has cancelled the event. It also returns 1 if
- * this process has lost the event's lease in a shared queue, so that the event runs again elsewhere or later. */
+ * this process has lost the event's lease in a shared queue, so that the event runs again elsewhere or later.
+ * Once it has returned 1, a success after the deadline does not count. So ask before a piece of work, and not after the last. */
 LI_API int32_t li_invocation_is_cancelled(const li_invocation *invocation);
 
 /* Receives an environment variable. The strings are valid during the call. is_default is 1 for a variable such as TZ, which the function's

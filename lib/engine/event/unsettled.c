@@ -69,7 +69,8 @@ static void *repeater_main(void *user)
     pthread_mutex_lock(&engine->lock);
     while (!all->is_ending && !lii_engine_has_run(engine)) {
         if (!lii_timer_run_if_due_locked(engine, &all->timer))
-            lii_clock_wait(engine->clock, &engine->changed, &engine->lock, all->timer.node.place ? all->due_ns : LI_NEVER);
+            lii_clock_wait(engine->clock, &engine->changed, &engine->lock,
+                           all->timer.node.place ? all->due_ns : LI_NEVER);
     }
     pthread_mutex_unlock(&engine->lock);
     return NULL;

@@ -1087,7 +1087,8 @@ static int32_t hold_worker(li_invocation *invocation, void *environment, void *u
     (void)environment;
     (void)user;
     is_held_up = 1;
-    WAIT_WHILE(is_held_up) poll(NULL, 0, 2);
+    WAIT_WHILE(is_held_up)
+        poll(NULL, 0, 2);
     return LI_DONE;
 }
 
