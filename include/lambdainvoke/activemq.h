@@ -3,7 +3,8 @@
  *
  * A mapping processes one batch at a time, over AMQP 1.0. The messages are acknowledged when the function succeeds.
  * After a failure, the broker delivers them again with redelivered set to true. A partial batch response that names any
- * failure fails the whole batch. The order of messages is not guaranteed.
+ * failure fails the whole batch. In a stored engine or a job queue, the messages that li_batch_each has finished
+ * before the failure are acknowledged. The order of messages is not guaranteed.
  *
  * The mapping rejects a message at its sixth failure; this limit is fixed. It also rejects, with a warning, a message
  * that is too large for an event, or is neither text nor bytes. By default, the broker moves a rejected message to

@@ -3,7 +3,8 @@
  * A mapping processes one batch at a time. The messages are acknowledged when the function succeeds. After a failure,
  * they return to the head of the queue together with all messages that were fetched after them, and are delivered again
  * with redelivered set to true. A quorum queue without a delivery limit puts them at its tail instead. A partial batch
- * response that names any failure fails the whole batch.
+ * response that names any failure fails the whole batch. In a stored engine or a job queue, the messages that
+ * li_batch_each has finished before the failure are acknowledged.
  *
  * Each failure counts toward a quorum queue's delivery limit, for all messages of the batch. Before RabbitMQ 4.3, it
  * also counts for those that were only fetched. When a mapping stops, the broker may count one delivery of the batch

@@ -10,7 +10,7 @@
  *
  * The credentials need these permissions. AWS's managed execution policies include those of the sources. An SQS source
  * needs sqs:GetQueueAttributes, sqs:ReceiveMessage and sqs:DeleteMessage, and uses sqs:ChangeMessageVisibility if it is
- * allowed.
+ * allowed. A stored engine or a job queue needs that to keep a slow batch hidden.
  * A Kinesis source needs kinesis:DescribeStreamSummary, kinesis:ListShards, kinesis:GetShardIterator and
  * kinesis:GetRecords. A DynamoDB source needs dynamodb:DescribeStream, dynamodb:GetShardIterator and
  * dynamodb:GetRecords. A destination needs sqs:SendMessage, sns:Publish, events:PutEvents, kinesis:PutRecord or

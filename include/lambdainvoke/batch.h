@@ -42,6 +42,10 @@ typedef int32_t (*li_record_handler)(li_invocation *invocation, const li_batch_r
 
 /* Call a handler for each record that li_batch_next returns, and then respond as li_batch_respond does. If the event
  * has no records that li_batch_read can read, the invocation fails with the reason.
+ *
+ * In a stored engine or a job queue, each record has the function's whole timeout. A record of a mapping for which the
+ * handler returns LI_DONE is finished, whatever becomes of the invocation. In a stream, that holds for the records
+ * before the first failure. To commit several records together, write a loop of li_batch_next instead.
  * Returns: LI_DONE or LI_FAILED, for the function's handler to return. Threads: those of the handler. */
 LI_API int32_t li_batch_each(li_invocation *invocation, li_record_handler handler, void *user);
 
@@ -57,6 +61,10 @@ LI_API const li_batch_record *li_batch_get(li_invocation *invocation, size_t ind
 /* Get the next record to handle, or NULL at the end. A failure holds back the later records of its partition, shard or
  * FIFO group, which are skipped and count as failed. If the mapping takes no partial batch responses, a failure holds
  * back all later records. In a consumer, it holds back those of its key, which use no attempt.
+ *
+ * In a stored engine or a job queue, a mapping's loop also ends early at the timeout, and when the engine or the mapping
+ * stops. The records that it has withheld run again, whatever the handler returns, and use no receive or retry of a local
+ * source. The records that it has returned share the timeout and the result of the invocation.
  * Threads: those of the handler. */
 LI_API const li_batch_record *li_batch_next(li_invocation *invocation);
 

@@ -21,17 +21,24 @@ static void end_batches(lii_poller *p, uint64_t now_ms)
     }
 }
 
+static uint64_t earlier_of(uint64_t one_ms, uint64_t other_ms)
+{
+    return one_ms < other_ms ? one_ms : other_ms;
+}
+
 static uint64_t run_batches(lii_poller *p, int can_run, uint64_t now_ms)
 {
     uint64_t due_ms;
 
     (void)can_run;
     lii_queued_withdraw(p, now_ms);
+    lii_marks_look(p, now_ms);
+    lii_hold_extend(p, now_ms);
     p->plan.n_startable = lii_queued_room(p);
     due_ms = lii_poller_carry_out(p, now_ms);
     if (p->plan.next_up && p->plan.n_startable == 0)
         lii_queued_await(p);
-    return due_ms;
+    return earlier_of(due_ms, earlier_of(lii_marks_due_ms(p), lii_hold_due_ms(p)));
 }
 
 static void act_on_batch(lii_poller *p, const lii_action *a, uint64_t now_ms)
@@ -43,13 +50,18 @@ static void act_on_batch(lii_poller *p, const lii_action *a, uint64_t now_ms)
 
 static void describe_batches(lii_partition *partition, lii_held *h)
 {
-    for (const lii_polled_batch *b = partition->batches; b; b = b->next) {
-        const li_item *first = b->slot.first ? lii_record_of(b->slot.first)->item : NULL;
+    for (lii_polled_batch *b = partition->batches; b; b = b->next) {
+        const lii_plan_record *first = b->slot.first;
+        size_t n_passed = 0;
         int is_older = h->blockage.since_ms == 0 || b->blockage.since_ms < h->blockage.since_ms;
 
-        h->n += (int64_t)b->slot.n;
-        if (first && first->arrival_ms < h->arrival_ms)
-            h->arrival_ms = first->arrival_ms;
+        for (; first && lii_record_of(first)->is_settled; first = first->behind)
+            n_passed++;
+        if (b->is_in_flight && !b->poller->mapping->registry->is_real_time)
+            lii_marks_note_simulated(b);
+        h->n += (int64_t)(b->slot.n - n_passed);
+        if (first && lii_record_of(first)->item->arrival_ms < h->arrival_ms)
+            h->arrival_ms = lii_record_of(first)->item->arrival_ms;
         if (b->blockage.since_ms != 0 && is_older)
             h->blockage = b->blockage;
     }

@@ -41,8 +41,9 @@ static void queue_changed(void *registry, const li_local_queue *queue)
     pthread_mutex_unlock(&r->lock);
 }
 
-/* Records in memory would be lost if they waited for their batch to fill. */
-static void hurry_consumers(void *registry)
+/* The engine is stopping. Records in memory would be lost if they waited for their batch to fill. The finished records of a running
+ * batch would run again if the process exits before it ends. */
+static void hurry_mappings(void *registry)
 {
     lii_mappings *r = registry;
     const lii_table_slot *slot;
@@ -50,8 +51,9 @@ static void hurry_consumers(void *registry)
     pthread_mutex_lock(&r->lock);
     for (size_t i = 0; (slot = lii_table_next(&r->by_uuid, &i)) != NULL; i++) {
         li_mapping *m = slot->value;
+        int may_have_marks = !m->consumer && m->locked.in_flight > 0 && lii_engine_keeps_work(r->engine);
 
-        if (m->locked.is_open && m->consumer && m->is_volatile)
+        if (m->locked.is_open && (may_have_marks || (m->consumer && m->is_volatile)))
             lii_mapping_wake_locked(m);
     }
     pthread_mutex_unlock(&r->lock);
@@ -76,7 +78,7 @@ static void wake_mappings_of(void *registry, const char *function)
 
 static void *registry_make(li_engine *engine)
 {
-    static const lii_mapping_reports reports = { lii_mappings_write_metrics, lii_mappings_check, hurry_consumers, wake_mappings_of };
+    static const lii_mapping_reports reports = { lii_mappings_write_metrics, lii_mappings_check, hurry_mappings, wake_mappings_of };
     const li_allocator *allocator = lii_engine_allocator(engine);
     lii_mappings *r = lii_zalloc(allocator, sizeof *r);
 

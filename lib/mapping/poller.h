@@ -27,7 +27,10 @@ typedef struct lii_polled_record {
     lii_plan_record plan;
     const li_item *item; /* NULL: it only marks a position, which is fetched->fetch.position */
     lii_fetched *fetched;
-    lii_decoded *decoded; /* schema.c; NULL: it is delivered unmodified */
+    lii_decoded *decoded;                /* schema.c; NULL: it is delivered unmodified */
+    struct lii_polled_record *next_kept; /* in lii_polled_batch.kept */
+    int32_t is_settled;                  /* marks.c has deleted, returned or passed it while its batch runs */
+    int32_t is_extended;                 /* hold.c has changed its visibility timeout */
 } lii_polled_record;
 
 /* One fetch from the source. It lives until its last record is finished. */
@@ -114,10 +117,14 @@ typedef struct lii_polled_batch {
     lii_timer timer;      /* starts it on a worker */
     li_id id;             /* of the invocation; a retry keeps it (ESM-175) */
     const li_item **items;
-    unsigned char *failed;       /* for each item, whether a partial batch response has reported it */
+    lii_polled_record **records; /* for each item */
+    atomic_uchar *marks;         /* a lii_mark for each item; NULL: they share the result of the invocation */
+    unsigned char *failed; /* for each item, whether a partial batch response or its mark says that it is not done */
     const lii_decoded **decoded; /* for each item; NULL if the mapping has no schema registry */
     size_t n;
-    uint64_t until_ms; /* of a scaled queue: when the first visibility timeout ends */
+    atomic_ullong until_ms; /* of a scaled queue: when the first visibility timeout ends */
+    int32_t blocks_turn;    /* hold.c: its handler's thread must extend the visibility timeouts */
+    uint64_t begun_ms;      /* when it was handed to the workers */
     uint64_t started_ms;
     lii_buf text;  /* the event, or the failure records */
     lii_buf state; /* the state of the tumbling window in the response */
@@ -136,11 +143,16 @@ typedef struct lii_polled_batch {
     int32_t function_error; /* of the last response */
     int32_t status_code;    /* 0: there was no response */
     char version[24];
-    int32_t is_repeated;         /* the explorer has delivered it a second time */
-    size_t n_done;               /* records of this slot that succeeded */
-    size_t n_all_done;           /* records of the whole batch that succeeded */
-    uint32_t handler_attempt;    /* for li_invocation_get_attempt; it includes the redeliveries of an ordered queue */
-    uint64_t n_overrun_looks;    /* while it waits for a handler that has timed out; 0: it does not */
+    int32_t is_repeated;      /* the explorer has delivered it a second time */
+    size_t n_done;            /* records of this slot that succeeded */
+    int32_t is_withheld;      /* the first record of this slot did not start, so it uses no attempt */
+    size_t n_all_done;        /* records of the whole batch that succeeded */
+    size_t n_withheld;        /* records of the whole batch that did not start */
+    atomic_int must_end;      /* marks.c: its handler is to start no further record */
+    size_t n_marked_done;     /* as of the last look at its marks */
+    lii_polled_record *kept;  /* a stream's records that have finished early; it holds a reference to their fetches */
+    uint32_t handler_attempt; /* for li_invocation_get_attempt; it includes the redeliveries of an ordered queue */
+    uint64_t n_overrun_looks; /* while it waits for a handler that has timed out; 0: it does not */
     char error[LII_ERROR_SHOWN]; /* of the last result, if a record failed */
     lii_blockage blockage;
     lii_batch_loan loan;
@@ -205,6 +217,9 @@ struct lii_poller {
     uint64_t paused_ms;                      /* when it was last paused */
     uint64_t limited_ms;                     /* until when its rate limit has made it wait */
     uint64_t figures_ms;                     /* when a turn next updates the figures; 0: none has yet */
+    uint64_t marks_ms;                       /* marks.c: when it next looks at the running batches; 0: there are none */
+    uint64_t extend_ms;                      /* hold.c: when it next looks at the messages; 0: there are none */
+    int32_t has_seen_stop;                   /* marks.c: is_stopping in the last turn */
     int32_t has_revoked;                     /* the plan has heard of a revocation in this turn */
     int32_t has_put_off;                     /* a partition is_put_off */
     lii_fetched *spare;                      /* memory for the next fetch, or NULL */
@@ -244,6 +259,27 @@ static inline const lii_polled_record *lii_record_of(const lii_plan_record *reco
     return (const lii_polled_record *)(const void *)record;
 }
 
+static inline lii_mark lii_mark_of(const lii_polled_batch *batch, size_t i)
+{
+    return batch->marks ? (lii_mark)atomic_load(&batch->marks[i]) : LII_MARKED_NOTHING;
+}
+
+static inline int lii_mark_is_done(lii_mark mark)
+{
+    return mark == LII_MARKED_DONE || mark == LII_MARKED_DELETED;
+}
+
+static inline int lii_mark_is_withheld(lii_mark mark)
+{
+    return mark == LII_MARKED_WITHHELD || mark == LII_MARKED_RETURNED;
+}
+
+/* Whether a record of the last invocation has failed. Withheld records have not. */
+static inline int lii_batch_has_failure(const lii_polled_batch *batch)
+{
+    return batch->n_all_done + batch->n_withheld < (batch->n > 0 ? batch->n : 1);
+}
+
 /* ---- host.c */
 li_status lii_write_to_buf(void *buf, const char *data, size_t len); /* a li_writer.write */
 void lii_mapping_measure(const li_mapping *mapping, const char *metric, uint64_t value);
@@ -269,7 +305,8 @@ void lii_partition_stop(const lii_partition *partition);
 
 /* ---- fetch.c */
 li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wanted, uint64_t now_ms);
-void lii_partitions_resume(lii_poller *poller); /* the fetches that were put off are due again */
+void lii_partitions_resume(lii_poller *poller);                     /* the fetches that were put off are due again */
+void lii_fetched_release(lii_poller *poller, lii_fetched *fetched); /* one of its references */
 void lii_records_release(lii_poller *poller, lii_plan_record *records); /* a list by next */
 void lii_finished_release(lii_poller *poller);                          /* those in plan.finished */
 void lii_retained_release(lii_poller *poller);                          /* no message is unsettled any more */
@@ -287,9 +324,38 @@ const char *lii_batch_discard_reason(const lii_polled_batch *batch);
 /* ---- keep.c: stores the batch's items as failed jobs. After an error, some of them may have been stored */
 li_status lii_batch_keep(const lii_polled_batch *batch);
 
+/* ---- marks.c: the results of single records */
+int lii_marks_apply(const lii_polled_batch *batch); /* whether it gets marks */
+void lii_marks_begin(lii_polled_batch *batch, uint64_t now_ms);
+size_t lii_marks_count_done(const lii_polled_batch *batch); /* any thread */
+/* Corrects `failed` for the n items of a slot from index at, and returns its n_done. The thread of the result calls it. */
+size_t lii_marks_correct(lii_polled_batch *batch, size_t at, size_t n);
+void lii_marks_release(lii_polled_batch *batch); /* the plan has its result, or is gone */
+void lii_marks_look(lii_poller *poller,
+                    uint64_t now_ms);          /* settles the finished records of running batches, if that is due */
+uint64_t lii_marks_due_ms(lii_poller *poller); /* when that is, or UINT64_MAX */
+void lii_marks_note_simulated(lii_polled_batch *batch);
+
+/* ---- hold.c: visibility timeouts that are extended for as long as their messages are held */
+typedef struct lii_hold_rule {
+    uint64_t least_ms, most_ms; /* a visibility timeout that ends before the one or after the other is replaced */
+    uint64_t extended_ms;       /* by one of this length */
+} lii_hold_rule;
+lii_hold_rule lii_hold_rule_at(const lii_poller *poller, uint64_t now_ms);
+int lii_hold_can_extend(const lii_poller *poller);
+uint64_t lii_hold_blocked_ms(const lii_poller *poller);    /* how long a handler can keep the turn from running */
+uint64_t lii_hold_visibility_ms(const lii_poller *poller); /* the queue's own visibility timeout; UINT64_MAX: unknown */
+int lii_hold_applies(const lii_poller *poller);            /* to its batches; the next two need that */
+void lii_hold_fetched(const lii_partition *queue, lii_fetched *fetched, uint64_t now_ms);
+/* Extends for a whole timeout ahead, if the handler keeps the turn from running. Its thread may call it under turn_lock. */
+void lii_hold_before_handler(lii_polled_batch *batch, uint64_t now_ms);
+void lii_hold_extend(lii_poller *poller, uint64_t now_ms); /* if that is due */
+uint64_t lii_hold_due_ms(lii_poller *poller);              /* when that is, or UINT64_MAX */
+
 /* ---- lend.c; any thread */
 /* Prepares a loan, except for its slots, items and n. */
 void lii_lend(lii_batch_loan *loan, const lii_partition *partition, uint32_t attempt, int has_event);
+void lii_lend_marks(lii_polled_batch *batch);                          /* adds them to its loan */
 li_slice lii_item_key(const li_mapping *mapping, const li_item *item); /* ptr NULL: it has none */
 li_status lii_item_copy(const lii_partition *partition, const li_item *item, uint32_t attempt, lii_records *records);
 
@@ -324,11 +390,14 @@ void lii_response_count(const lii_polled_batch *batch, uint64_t now_ms); /* upda
 
 /* ---- settle.c: only for queues */
 void lii_settle(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms);
+/* Sets the visibility timeout of messages in one call. After an error, they keep the one that they have. */
+li_status lii_settle_hide(const lii_partition *queue, const li_item *const *items, size_t n, uint64_t hidden_ms);
+void lii_settle_return(const lii_partition *queue, const li_item *const *items, size_t n); /* they have not started */
 /* Repeats the settle calls that have failed, or gives them up. Returns when it is next due, or UINT64_MAX. */
 uint64_t lii_settle_again(lii_poller *poller, uint64_t now_ms);
 void lii_settle_forget(const lii_partition *queue); /* it is being removed, so its messages get their last call */
 void lii_settle_hold(lii_polled_batch *batch, uint64_t now_ms); /* keeps its messages while it waits for a process */
-void lii_settle_batch(const lii_polled_batch *batch);
+void lii_settle_batch(const lii_polled_batch *batch, uint64_t now_ms);
 void lii_settle_give_back(const lii_polled_batch *batch); /* all messages of its slot */
 void lii_settle_extend(const lii_partition *queue, lii_plan_record *record, uint64_t hold_ms, uint64_t now_ms);
 void lii_settle_extend_batch(lii_polled_batch *batch, uint64_t now_ms);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/empty_methods.h"
+#include "base/private/engine.h"
 #include "base/random.h"
 #include "connector/access/incident.h"
 #include "json/scan.h"
@@ -539,13 +540,22 @@ static lii_sqs_reception *first_locked(lii_sqs_source *s)
     return all;
 }
 
-/* A consumer replaces a long visibility timeout too, so that its messages return soon after a kill. That is safe only
- * once it is known to have the permission to extend them. */
+/* A mapping that extends its messages needs them hidden only until its next extension, and not for a whole batch. That is
+ * safe only once it is known to have the permission. */
+static uint64_t choose_hold_locked(const lii_sqs_source *s, uint64_t batch_ms)
+{
+    uint64_t short_ms = s->renewed_ms - LII_SQS_LONGER_MS;
+    int is_extended = s->may_extend && s->renewed_ms > LII_SQS_LONGER_MS;
+
+    return is_extended && short_ms < batch_ms ? short_ms : batch_ms;
+}
+
+/* Under the same condition, a long visibility timeout is replaced too, so that the messages return soon after a kill. */
 static uint64_t choose_override_locked(const lii_sqs_source *s, uint64_t hold_ms)
 {
     uint64_t own_ms = hold_ms + LII_SQS_LONGER_MS;
     int is_too_short = s->visibility_ms < hold_ms;
-    int is_too_long = s->consumer && s->may_extend && s->visibility_ms > own_ms;
+    int is_too_long = s->is_renewed && s->may_extend && s->visibility_ms > own_ms;
 
     return is_too_short || is_too_long ? own_ms : 0;
 }
@@ -561,9 +571,9 @@ static li_status sqs_fetch(void *self, const li_source_lane *lane, uint64_t wait
     pthread_mutex_lock(&s->lock);
     s->is_stopped = 0;
     s->most = fetch->max;
-    s->override_ms = choose_override_locked(s, fetch->hold_ms);
+    s->pace.hold_ms = choose_hold_locked(s, fetch->hold_ms);
+    s->override_ms = choose_override_locked(s, s->pace.hold_ms);
     all = first_locked(s);
-    s->pace.hold_ms = fetch->hold_ms;
     s->pace.is_hungry = !all;
     lii_sqs_hasten_deletes_locked(s);
     status = all ? LI_OK : s->trouble;
@@ -647,6 +657,18 @@ static uint64_t sqs_next_ready_ms(void *self, const li_source_lane *lane)
     return ready;
 }
 
+/* A mapping asks for the backlog about once a second while its batches run, and may fetch nothing for that long. */
+static void sqs_backlog(void *self, const li_source_lane *lane, li_source_backlog *backlog)
+{
+    lii_sqs_source *s = self;
+
+    pthread_mutex_lock(&s->lock);
+    if (s->renewed_ms > 0 && s->may_extend)
+        lii_sqs_extend_unfetched_locked(s);
+    pthread_mutex_unlock(&s->lock);
+    lii_sqs_backlog(self, lane, backlog);
+}
+
 static const li_source_traits fifo_traits = { .size = sizeof fifo_traits,
                                               .fetch_max = LII_SQS_AT_ONCE,
                                               .window_from = LI_WINDOW_FROM_RECORD };
@@ -655,15 +677,15 @@ static const li_source_traits fifo_traits = { .size = sizeof fifo_traits,
     .size = sizeof(li_source_ops), .version = 1, .name = "sqs", .open = sqs_open, .lanes = sqs_lanes, .start = lii_start_nothing,     \
     .fetch = sqs_fetch, .encoded_size = lii_sqs_encoded_size, .encode = lii_sqs_encode, .settle = sqs_settle,                         \
     .release = sqs_release, .next_ready_ms = sqs_next_ready_ms, .stop = sqs_stop, .close = sqs_close, .free = sqs_free,               \
-    .data = &lii_sqs_data, .view = lii_sqs_view, .read = sqs_read_record, .backlog = lii_sqs_backlog
+    .data = &lii_sqs_data, .view = lii_sqs_view, .read = sqs_read_record, .backlog = sqs_backlog
 
 #define STANDARD METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_STOPS
 #define FIFO METHODS, .caps = LI_SOURCE_LEASED | LI_SOURCE_GROUPS | LI_SOURCE_STOPS, .traits = &fifo_traits
 
 static const li_source_ops standard = { STANDARD };
 static const li_source_ops fifo = { FIFO };
-static const li_source_ops consumed_standard = { STANDARD, .change = lii_sqs_change_held };
-static const li_source_ops consumed_fifo = { FIFO, .change = lii_sqs_change_held };
+static const li_source_ops renewed_standard = { STANDARD, .change = lii_sqs_change_held };
+static const li_source_ops renewed_fifo = { FIFO, .change = lii_sqs_change_held };
 
 static void begin(lii_sqs_source *s, const char *region)
 {
@@ -717,7 +739,11 @@ li_status lii_sqs_source_make(const lii_aws_endpoint *endpoint, const lii_arn *a
         sqs_free(s);
         return LI_E_NOMEM;
     }
-    source->ops = s->is_fifo ? &fifo : &standard;
+    s->is_renewed = endpoint->engine && li_private_engine_keeps_work(endpoint->engine);
+    if (s->is_renewed)
+        source->ops = s->is_fifo ? &renewed_fifo : &renewed_standard;
+    else
+        source->ops = s->is_fifo ? &fifo : &standard;
     source->self = s;
     return LI_OK;
 }
@@ -727,7 +753,8 @@ li_source lii_sqs_source_adopt(lii_sqs_consumer *consumer)
     lii_sqs_source *s = consumer->source;
 
     s->consumer = consumer;
+    s->is_renewed = 1;
     s->max_requests = LII_SQS_REQUESTS;
     s->needs_url = !s->account[0];
-    return (li_source){ s->is_fifo ? &consumed_fifo : &consumed_standard, s };
+    return (li_source){ s->is_fifo ? &renewed_fifo : &renewed_standard, s };
 }

@@ -109,6 +109,8 @@ typedef struct lii_sqs_source {
     uint64_t visibility_ms;      /* the visibility timeout of the queue */
     uint64_t override_ms;        /* the one that receives ask for instead; 0: none (ESM-82) */
     int64_t may_extend;          /* SQS has accepted a ChangeMessageVisibility, and has not denied one since */
+    uint64_t renewed_ms;         /* the visibility timeout that a mapping last gave to held messages; 0: none */
+    int64_t is_renewed;          /* the mapping or the consumer extends the messages that it holds */
     uint64_t max_receives;       /* of the redrive policy of a consumer's queue; 0: it has none */
     char name[100], account[20]; /* without an account, GetQueueUrl finds the queue */
     lii_buf url;

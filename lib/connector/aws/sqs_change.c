@@ -185,7 +185,7 @@ static int has_entry(lii_json_value answer, const char *list, lii_json_value *fi
     return lii_json_next(lii_json_get(answer, list, LI_Z), &at, NULL, first);
 }
 
-/* Returns the status of the first failed entry, or LI_OK if the queue works anyway. That includes a consumer's extension
+/* Returns the status of the first failed entry, or LI_OK if the queue works anyway. That includes an extension
  * which crosses the deletion of its message, or exceeds SQS's 12 hours. */
 static li_status judge_entries_locked(lii_sqs_sending *x, lii_json_value answer)
 {
@@ -199,7 +199,7 @@ static li_status judge_entries_locked(lii_sqs_sending *x, lii_json_value answer)
         return status;
     if (lii_aws_is_entry_final(entry)) {
         warn_about_entry_locked(x);
-        status = x->source->consumer && !x->all->is_done ? LI_OK : LI_E_INVALID;
+        status = x->source->is_renewed && !x->all->is_done ? LI_OK : LI_E_INVALID;
     }
     return has_entry(answer, "Successful", &entry) ? LI_OK : status;
 }
@@ -242,6 +242,11 @@ static int is_return_denied_locked(lii_sqs_sending *x)
         lii_host_report(s->host, LI_SOURCE_WARNING, s->name, 1,
                         "AWS credentials lack the IAM action sqs:ChangeMessageVisibility, so slow and failed messages "
                         "are delivered again after the visibility timeout, even if the consumer still has them");
+    else if (x->all->denied_until_ms == 0 && s->renewed_ms > 0)
+        lii_host_report(
+            s->host, LI_SOURCE_WARNING, s->name, 1,
+            "AWS credentials lack the IAM action sqs:ChangeMessageVisibility, so the messages of a slow batch "
+            "are delivered again after the visibility timeout, and a crash hides them until then");
     else if (x->all->denied_until_ms == 0)
         li_part_log(s->endpoint->engine, LI_LOG_INFO, text);
     s->may_extend = 0;
@@ -368,7 +373,7 @@ li_status lii_sqs_change_locked(lii_sqs_source *s, const lii_sqs_received *m, in
     return LI_OK;
 }
 
-/* A consumer holds a message for longer than its first visibility timeout. Even after a missed extension, the receipt is
+/* A message may be held for longer than its first visibility timeout. Even after a missed extension, the receipt is
  * worth trying, because it stays valid until somebody receives the message again. */
 static li_status change_held_locked(lii_sqs_source *s, lii_sqs_received *m, int is_done, uint64_t delay_ms)
 {
@@ -414,6 +419,14 @@ static int breaks_order_locked(const lii_sqs_source *s, const lii_sqs_received *
     return s->is_fifo && s->host && returned->until_ms <= s->host->now_ms(s->host->host) + LAPSE_MARGIN_MS;
 }
 
+/* A mapping must know that its messages keep their first visibility timeout, so that it starts none after that. The request
+ * is sent now and then all the same, in case the permission has been added. */
+static int is_extension_denied_locked(const lii_sqs_source *s)
+{
+    return !s->consumer && s->returns.denied_until_ms != 0 && !s->may_extend;
+}
+
+/* Only a consumer follows its pace (sqs_pace.c), and only a mapping's li_fetch.hold_ms is that of a whole batch. */
 li_status lii_sqs_change_held(void *self, const li_source_change *change)
 {
     int is_done = change->kind == LI_SETTLE_DONE || change->kind == LI_SETTLE_DROP;
@@ -421,8 +434,10 @@ li_status lii_sqs_change_held(void *self, const li_source_change *change)
     li_status status = LI_OK;
 
     pthread_mutex_lock(&s->lock);
-    if (is_done)
+    if (is_done && s->consumer)
         lii_sqs_note_finished_locked(s, change->n);
+    if (change->kind == LI_SETTLE_EXTEND && !s->consumer)
+        s->renewed_ms = change->delay_ms;
     for (size_t i = 0; status == LI_OK && i < change->n; i++) {
         lii_sqs_received *m = change->items[i]->internal;
 
@@ -430,6 +445,8 @@ li_status lii_sqs_change_held(void *self, const li_source_change *change)
         if (change->kind == LI_SETTLE_RETRY && breaks_order_locked(s, m))
             lii_sqs_return_unfetched_locked(s);
     }
+    if (change->kind == LI_SETTLE_EXTEND && is_extension_denied_locked(s))
+        status = LI_E_NOTSUP;
     lii_sqs_hasten_deletes_locked(s);
     pthread_mutex_unlock(&s->lock);
     if (status == LI_OK)

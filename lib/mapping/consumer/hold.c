@@ -1,42 +1,24 @@
-/* hold.c - keeps the messages that a consumer holds invisible in their queue, and gives them back. A short visibility
- * timeout is extended again and again, so that the messages return soon after a crash. The mapping's turn calls it. */
+/* hold.c - keeps the messages that a consumer holds invisible in their queue, by the rule of steps/hold.c, and gives
+ * them back. The mapping's turn calls it. */
 #include "mapping/consumer/consumer.h"
-#include "mapping/local/local_queue.h"
 
 enum {
     LOOK_MS = 5000,
-    MARGIN_MS = 20000, /* a message is extended when less than this is left */
     FIRST_MS = 30000,
-    EXTENDED_MS = 60000,
     HELD_MOST_MS = 11 * 3600000, /* SQS hides a message for 12 hours at most */
     AT_ONCE = 64
 };
 
-static int can_extend(const lii_poller *p)
-{
-    const li_source_ops *ops = &p->mapping->ops;
-
-    return p->options.is_queue && (ops->caps & LI_SOURCE_LEASED) && (ops->change || ops->extend);
-}
-
-/* Without the spare thread, a running handler can keep the mapping from extending anything. */
-static uint64_t blocked_ms(const lii_poller *p)
-{
-    int has_spare = lii_engine_is_threaded(p->engine) && p->mapping->timer.urgency;
-
-    return has_spare || !p->mapping->registry->is_real_time ? 0 : p->timeout_ms;
-}
-
 uint64_t lii_consumer_hold_ms(const lii_poller *p)
 {
-    return can_extend(p) ? FIRST_MS + blocked_ms(p) : p->timeout_ms;
+    return lii_hold_can_extend(p) ? FIRST_MS + lii_hold_blocked_ms(p) : p->timeout_ms;
 }
 
 void lii_task_hold(const lii_poller *p, lii_task *task, lii_plan_record *record)
 {
     task->received_ms = lii_engine_steady_ms(p->engine);
     task->hidden_until_ms = record->until_ms;
-    if (can_extend(p))
+    if (lii_hold_can_extend(p))
         record->until_ms = task->received_ms + HELD_MOST_MS;
 }
 
@@ -58,20 +40,20 @@ static int has_lapsed_message(const lii_plan_partition *queue, uint64_t now_ms)
 /* Renews the visibility timeouts that end soon, and shortens those that are the queue's own long one. */
 static void extend_queue(const lii_partition *queue, uint64_t now_ms)
 {
-    uint64_t more_ms = blocked_ms(queue->poller);
+    lii_hold_rule rule = lii_hold_rule_at(queue->poller, now_ms);
     const li_item *items[AT_ONCE];
     size_t n = 0;
 
     for (lii_plan_task *t = queue->plan.tasks.first; t; t = t->later) {
-        int ends_soon = lii_task_of(t)->hidden_until_ms < now_ms + MARGIN_MS + more_ms;
-        int ends_late = lii_task_of(t)->hidden_until_ms > now_ms + EXTENDED_MS + LOOK_MS + more_ms;
+        int ends_soon = lii_task_of(t)->hidden_until_ms < rule.least_ms;
+        int ends_late = lii_task_of(t)->hidden_until_ms > rule.most_ms;
 
         if (ends_soon || ends_late) {
-            lii_task_of(t)->hidden_until_ms = now_ms + EXTENDED_MS + more_ms;
+            lii_task_of(t)->hidden_until_ms = now_ms + rule.extended_ms;
             items[n++] = lii_task_item(t);
         }
         if (n == AT_ONCE || !t->later) {
-            lii_settle(queue, items, n, LI_SETTLE_EXTEND, EXTENDED_MS + more_ms);
+            lii_settle(queue, items, n, LI_SETTLE_EXTEND, rule.extended_ms);
             n = 0;
         }
     }
@@ -89,25 +71,11 @@ uint64_t lii_consumer_extend(lii_consumer *c, uint64_t now_ms)
     for (lii_plan_partition *each = p->plan.first; each; each = each->next) {
         if (has_lapsed_message(each, now_ms))
             lii_consumer_give_back(lii_partition_of(each), lii_plan_tasks_drop(&p->plan, each, 0));
-        if (can_extend(p))
+        if (lii_hold_can_extend(p))
             extend_queue(lii_partition_of(each), now_ms);
     }
     c->extend_ms = now_ms + LOOK_MS;
     return c->extend_ms;
-}
-
-/* A local queue does not count these receives, so restarts move no message to its dead-letter queue. */
-static void give_back_items(const lii_partition *queue, const li_item *const *items, size_t n)
-{
-    const li_mapping *m = queue->poller->mapping;
-    lii_buf list;
-
-    if (m->is_local) {
-        lii_buf_init(&list, queue->poller->allocator);
-        lii_source_local_list(&m->source, items, n, &list);
-        lii_source_local_uncount(&list);
-    }
-    lii_settle(queue, items, n, LI_SETTLE_RETRY, 0);
 }
 
 void lii_consumer_give_back(const lii_partition *queue, const lii_plan_task *tasks)
@@ -118,7 +86,7 @@ void lii_consumer_give_back(const lii_partition *queue, const lii_plan_task *tas
     for (const lii_plan_task *t = tasks; t; t = t->next) {
         items[n++] = lii_task_item(t);
         if (n == AT_ONCE || !t->next) {
-            give_back_items(queue, items, n);
+            lii_settle_return(queue, items, n);
             n = 0;
         }
     }

@@ -296,6 +296,9 @@ lii_plan_partition *lii_plan_remove(lii_plan *plan);
 /* The first n_done records of the batch succeeded. is_error: the function itself failed. For a queue, the whole batch
  * is finished in any case, and after a failure so are the other records of the slot. */
 void lii_plan_answered(lii_plan *plan, lii_plan_slot *slot, size_t n_done, int is_error, uint64_t now_ms);
+/* A record of a stream's running batch has succeeded, as have all before it in the slot, so the checkpoint may pass it. The
+ * result must count it, and the caller keeps its memory until then. */
+void lii_plan_finished_early(lii_plan *plan, lii_plan_slot *slot, lii_plan_record *record);
 /* the function was not invoked, or no failure record written */
 void lii_plan_refused(lii_plan *plan, lii_plan_slot *slot, uint64_t now_ms);
 void lii_plan_withdrawn(lii_plan *plan, lii_plan_slot *slot); /* its batch did not begin, and may begin again at once */

@@ -33,7 +33,7 @@ void lii_slot_check(const lii_plan_slot *slot)
     if (slot->n > RECORDS_WALKED)
         return;
     for (r = slot->first; r; r = r->behind) {
-        LII_ASSERT(!r->is_finished);
+        LII_ASSERT(!r->is_finished || slot->state == LII_BATCH_RUNS || slot->state == LII_BATCH_JOINS);
         LII_ASSERT(r->behind || r == slot->last);
         n++;
     }

@@ -145,11 +145,32 @@ static void take_result(lii_plan *p, lii_plan_slot *slot, size_t n_done, int is_
     }
 }
 
+void lii_plan_finished_early(lii_plan *p, lii_plan_slot *slot, lii_plan_record *r)
+{
+    LII_ASSERT(slot->state == LII_BATCH_RUNS || slot->state == LII_BATCH_JOINS);
+    LII_ASSERT(!p->options.is_queue);
+    r->is_finished = 1;
+    lii_plan_update_passing(p, slot->partition);
+}
+
+/* The checkpoint may have passed these records, so the slot must not keep them. */
+static void drop_finished_early(lii_plan *p, lii_plan_slot *slot)
+{
+    size_t n = 0;
+
+    for (const lii_plan_record *r = slot->first; r && r->is_finished; r = r->behind)
+        n++;
+    if (n > 0)
+        finish(p, slot, n);
+}
+
 /* The result of a batch changes nothing once its partition has been stopped. */
 void lii_plan_answered(lii_plan *p, lii_plan_slot *slot, size_t n_done, int is_error, uint64_t now_ms)
 {
     LII_ASSERT(slot->state == LII_BATCH_RUNS || slot->state == LII_BATCH_JOINS);
-    if (!is_stopped(slot))
+    if (is_stopped(slot))
+        drop_finished_early(p, slot);
+    else
         take_result(p, slot, n_done, is_error, now_ms);
     make_idle(p, slot);
 }

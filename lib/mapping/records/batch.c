@@ -1,6 +1,9 @@
 /* batch.c - the functions of lambdainvoke/batch.h, which handlers call. The first call copies the records from the
  * mapping's loan or from the JSON event, and attaches them to the invocation. A response can complete the invocation,
- * which frees that state, so nothing may use it afterwards. */
+ * which frees that state, so nothing may use it afterwards.
+ *
+ * If the loan has marks, the loops note in them which records they have withheld, and li_batch_each also those that have
+ * finished. A call of li_batch_next does not say that the last record is finished: its handler may be collecting them. */
 #include <lambdainvoke/process.h>
 
 #include "base/error.h"
@@ -18,6 +21,8 @@ typedef struct batch_state {
     lii_records records;
     li_status status;   /* of reading; after an error there are no records */
     int fails_whole;    /* a record has failed that no partial batch response can name */
+    int has_marks;      /* its loan had them at the first read */
+    int has_started;    /* a loop has got a record */
     size_t next;        /* the index at which li_batch_next goes on */
     char *message;      /* why reading or the first record has failed; may be NULL */
     lii_table failures; /* the earliest failed record of each partition or FIFO group */
@@ -92,6 +97,7 @@ static batch_state *batch_state_new(li_invocation *invocation)
     lii_table_init(&b->failures, allocator);
     loan = lock_records_loan(invocation);
     b->status = loan ? loan->read(loan, &b->records) : LI_E_NOTSUP;
+    b->has_marks = loan && loan->marks;
     lii_loan_unlock(invocation);
     if (b->status == LI_E_NOTSUP && b->records.n == 0)
         b->status = read_from_event(b, invocation, loan != NULL);
@@ -153,6 +159,56 @@ const li_record_attribute *li_batch_header(const li_batch_record *record, const 
         if (lii_slice_is(lii_measured(record->headers[i - 1].name), name))
             return &record->headers[i - 1];
     return NULL;
+}
+
+/* ---- marks */
+
+/* Returns 0 if the record's mark was not `from`, or if the loan has ended. */
+static int change_mark(const batch_state *b, li_invocation *invocation, size_t index, lii_mark from, lii_mark to)
+{
+    unsigned char expected = (unsigned char)from;
+    lii_records_loan *loan;
+    int is_changed;
+
+    if (!b->has_marks)
+        return 0;
+    loan = lock_records_loan(invocation);
+    is_changed = loan && loan->marks &&
+                 atomic_compare_exchange_strong(&loan->marks[index], &expected, (unsigned char)to);
+    lii_loan_unlock(invocation);
+    return is_changed;
+}
+
+/* Another consumer may have got a revoked partition, or a message whose visibility timeout has ended. */
+static int may_start_locked(const batch_state *b, li_invocation *invocation, const lii_records_loan *loan)
+{
+    const li_engine *engine = li_invocation_get_engine(invocation);
+
+    if (!lii_engine_starts_work(engine, loan->is_volatile))
+        return 0;
+    if (!b->has_started)
+        return 1;
+    if (atomic_load(loan->must_end))
+        return 0;
+    return !loan->hidden_until_ms || lii_engine_steady_ms(engine) < atomic_load(loan->hidden_until_ms);
+}
+
+/* Whether the mapping lets a loop start another record. */
+static int mapping_goes_on(const batch_state *b, li_invocation *invocation)
+{
+    void (*extend)(void *lender, li_invocation *invocation) = NULL;
+    lii_records_loan *loan = lock_records_loan(invocation);
+    int goes_on = loan && loan->marks && may_start_locked(b, invocation, loan);
+    void *lender = NULL;
+
+    if (goes_on) {
+        extend = loan->extend;
+        lender = loan->base.lender;
+    }
+    lii_loan_unlock(invocation);
+    if (extend)
+        extend(lender, invocation);
+    return goes_on;
 }
 
 /* ---- failures */
@@ -217,12 +273,55 @@ static void guard_loop(const batch_state *b, li_invocation *invocation)
         tell_mapping(invocation, "the handler left its loop of li_batch_next without li_batch_respond", !is_last);
 }
 
-/* After a timeout, the mapping delivers the batch again, so the remaining records must not run beside it. */
+/* After an invocation has ended at its timeout, its batch is delivered again, so the remaining records must not run beside
+ * it. One that lasts beyond its timeout gets no more records either, if the mapping can tell which it has got. The first
+ * record is exempt from that, or a slow handler would never get any. */
+static int may_go_on(const batch_state *b, li_invocation *invocation)
+{
+    int is_consumed = b->records.report == LII_REPORT_LOAN;
+    int has_own_results = b->has_marks || (is_consumed && lii_engine_keeps_work(li_invocation_get_engine(invocation)));
+
+    if (lii_invocation_goes_on(invocation))
+        return 0;
+    if (has_own_results && b->has_started && li_invocation_remaining_ms(invocation) == 0)
+        return 0;
+    return !b->has_marks || mapping_goes_on(b, invocation);
+}
+
+/* If the batch has failed before any record started, nothing is withheld. It would otherwise come again without end. */
+static void withhold(const batch_state *b, li_invocation *invocation, size_t at, size_t end)
+{
+    if (!b->has_marks || (b->fails_whole && !b->has_started))
+        return;
+    for (size_t i = at; i < end; i++)
+        if (!b->records.all[i]->is_failed)
+            change_mark(b, invocation, i, LII_MARKED_NOTHING, LII_MARKED_WITHHELD);
+}
+
+/* Gets the next record of a batch with marks, and withholds those that it skips, or all the rest. */
+static const li_batch_record *next_marked_record(batch_state *b, li_invocation *invocation)
+{
+    size_t at = b->next;
+    const li_batch_record *record = at < b->records.n && may_go_on(b, invocation) ? next_record(b) : NULL;
+    size_t end = record ? record->index : b->records.n;
+
+    if (!record)
+        b->next = end;
+    withhold(b, invocation, at, end);
+    return record;
+}
+
 const li_batch_record *li_batch_next(li_invocation *invocation)
 {
     batch_state *b = batch_state_of(invocation);
-    const li_batch_record *record = lii_invocation_goes_on(invocation) ? NULL : next_record(b);
+    const li_batch_record *record = NULL;
 
+    if (b->has_marks)
+        record = next_marked_record(b, invocation);
+    else if (may_go_on(b, invocation))
+        record = next_record(b);
+    if (record)
+        b->has_started = 1;
     guard_loop(b, invocation);
     return record;
 }
@@ -294,6 +393,8 @@ int32_t li_batch_fail(li_invocation *invocation, const li_batch_record *record, 
 
     if (b->status == LI_OK)
         fail_record(b, record, lii_slice(message, LI_Z));
+    if (record && record->index < b->records.n)
+        change_mark(b, invocation, record->index, LII_MARKED_WITHHELD, LII_MARKED_NOTHING);
     note_in_timeline(invocation, record, lii_slice(message, LI_Z));
     tell_consumer(b, invocation, record, message && message[0] ? message : no_message);
     tell_mapping(invocation, batch_error_text(b), 1);
@@ -435,8 +536,33 @@ static int note_verdict(batch_state *b, li_invocation *invocation, const li_batc
             note_in_timeline(invocation, record, lii_piece(document.data, document.len));
         fail_record(b, record, lii_piece(document.data, document.len));
         lii_buf_fini(&document);
+    } else if (!b->fails_whole && !b->records.all[record->index]->is_failed) {
+        change_mark(b, invocation, record->index, LII_MARKED_NOTHING, LII_MARKED_DONE);
     }
     return 1;
+}
+
+/* Gives the next record a timeout of its own. If the last one has seen its timeout, it may have given up, so it fails. So
+ * does one whose timeout cannot be restarted, as in poll mode. A single record simply has the result of its invocation. */
+static void restart_timeout(const batch_state *b, li_invocation *invocation, const li_batch_record *last)
+{
+    int has_timed_out = b->records.n > 1 && lii_invocation_restart_timeout(invocation);
+
+    if (b->has_marks && li_invocation_is_cancelled(invocation))
+        has_timed_out = 1;
+    if (has_timed_out && last)
+        li_batch_fail(invocation, last, "the record's handler has timed out");
+}
+
+/* The mapping may have returned the record to its queue a moment ago, because the engine is stopping. */
+static const li_batch_record *start_record(const batch_state *b, li_invocation *invocation)
+{
+    const li_batch_record *record;
+
+    while ((record = li_batch_next(invocation)) != NULL)
+        if (!b->has_marks || change_mark(b, invocation, record->index, LII_MARKED_WITHHELD, LII_MARKED_NOTHING))
+            return record;
+    return NULL;
 }
 
 static int32_t handle_records(li_invocation *invocation, li_record_handler handler, void *user)
@@ -445,7 +571,9 @@ static int32_t handle_records(li_invocation *invocation, li_record_handler handl
     int may_be_pending = b->records.n == 1;
     const li_batch_record *record;
 
-    while ((record = li_batch_next(invocation)) != NULL) {
+    withhold(b, invocation, b->next, b->records.n); /* until they start, so that the marks are right at any time */
+    restart_timeout(b, invocation, NULL);
+    while ((record = start_record(b, invocation)) != NULL) {
         int32_t verdict = handler(invocation, record, user);
 
         if (verdict == LI_PENDING && may_be_pending)
@@ -453,6 +581,7 @@ static int32_t handle_records(li_invocation *invocation, li_record_handler handl
         if (verdict == LI_PENDING)
             return fail_invocation(invocation, "InvalidHandler",
                                    "a record's handler may return LI_PENDING only in a batch of one record");
+        restart_timeout(b, invocation, record);
         if (!note_verdict(b, invocation, record, verdict))
             return LI_FAILED;
     }

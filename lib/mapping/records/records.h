@@ -45,6 +45,15 @@ typedef struct lii_records {
     lii_records_report report;
 } lii_records;
 
+/* What a loop has done with a record. The mapping makes the last two of the two before them (steps/marks.c). */
+typedef enum lii_mark {
+    LII_MARKED_NOTHING, /* the result of the invocation decides */
+    LII_MARKED_DONE,
+    LII_MARKED_WITHHELD, /* it has not started */
+    LII_MARKED_DELETED,
+    LII_MARKED_RETURNED
+} lii_mark;
+
 /* The loan of a mapping. */
 typedef struct lii_records_loan {
     lii_loan base;
@@ -56,6 +65,13 @@ typedef struct lii_records_loan {
     /* With LII_REPORT_LOAN, under the loan's lock: a record has failed with the loan's retry_after_ms. error is NULL if the
      * handler has not reached it. */
     void (*fail)(struct lii_records_loan *loan, size_t index, const char *error);
+    /* A lii_mark for each record, or NULL if they share the result of the invocation. The next four are set with it. */
+    atomic_uchar *marks;
+    const atomic_ullong *hidden_until_ms; /* when the first of the messages becomes visible again; NULL: never */
+    const atomic_int *must_end;           /* the mapping no longer reads their source or partition */
+    int is_volatile;                      /* as for lii_engine_starts_work */
+    /* Extends the visibility timeouts between two records, without the loan's lock. NULL: another thread does that. */
+    void (*extend)(void *lender, li_invocation *invocation);
     char error[256];    /* why the first record has failed, for the mapping's log and figures */
     int has_unreported; /* a record has failed that no response names, so a success must not count */
 } lii_records_loan;

@@ -65,14 +65,19 @@ void lii_retained_release(lii_poller *p)
     }
 }
 
+void lii_fetched_release(lii_poller *p, lii_fetched *f)
+{
+    if (--f->refs == 0)
+        release(p, f);
+}
+
 void lii_records_release(lii_poller *p, lii_plan_record *records)
 {
     while (records) {
         lii_fetched *f = lii_record_of(records)->fetched;
 
         records = records->next;
-        if (--f->refs == 0)
-            release(p, f);
+        lii_fetched_release(p, f);
     }
 }
 
@@ -346,14 +351,24 @@ void lii_partitions_resume(lii_poller *p)
 
 /* ---- the action */
 
+static void hold_fetched(const lii_partition *queue, lii_fetched *f, uint64_t now_ms)
+{
+    const lii_poller *p = queue->poller;
+
+    if (lii_hold_applies(p)) {
+        lii_hold_fetched(queue, f, now_ms);
+        return;
+    }
+    for (size_t i = 0; p->options.is_fifo && p->options.window_ms > 0 && i < f->refs; i++)
+        lii_settle_extend(queue, &f->records[i].plan, p->options.window_ms + p->timeout_ms, now_ms);
+}
+
 li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wanted, uint64_t now_ms)
 {
     lii_poller *p = partition->poller;
     li_status status = LI_OK;
-    uint64_t hold_ms = p->options.window_ms + p->timeout_ms;
     lii_fetched *f = NULL;
     int is_all;
-    size_t i;
 
     if (p->unsettled.len > 0) /* later messages would overtake those that could not be returned */
         return p->settle_status;
@@ -375,10 +390,10 @@ li_status lii_partition_fetch(lii_partition *partition, size_t max, size_t wante
     partition->plan.seen_ms = f->fetch.seen_ms;
     status = read_records(partition, f);
     partition->is_astray = status != LI_OK;
-    for (i = 0; p->options.is_fifo && p->options.window_ms > 0 && i < f->refs; i++)
-        lii_settle_extend(partition, &f->records[i].plan, hold_ms, now_ms);
-    if (f->refs > 0)
+    if (f->refs > 0) {
+        hold_fetched(partition, f, now_ms);
         lii_figures_note_fetch(partition, now_ms);
+    }
     if (status == LI_OK || f->refs > 0) {
         lii_plan_record *first = f->refs > 0 ? &f->records[0].plan : NULL;
         lii_plan_fetched(&p->plan, &partition->plan, first, is_all, now_ms);

@@ -79,7 +79,7 @@ void lii_figures_note_result(lii_polled_batch *b, uint64_t now_ms)
             lii_partition_of(slot->partition)->work_ms = now_ms;
             p->progress_ms = now_ms;
         }
-        if (b->reason || (n_done > 0 && n_done >= slot->n_joined))
+        if (b->reason || (n_done > 0 && n_done >= slot->n_joined) || !lii_batch_has_failure(b))
             continue;
         note_failure(blockage, b->error, now_ms);
         if (!lii_batch_is_refused(b))

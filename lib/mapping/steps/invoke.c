@@ -138,6 +138,8 @@ static void invoke(lii_polled_batch *b)
     b->loan.slots = b->first;
     b->loan.items = b->items;
     b->loan.n = b->n;
+    if (b->marks && !b->is_repeated)
+        lii_lend_marks(b);
     options.flags = LI_INVOKE_TRUSTED | LI_INVOKE_WITH_ID;
     if (lii_engine_explores(m->engine))
         options.flags |= explore_flags(b);
@@ -153,7 +155,7 @@ static void invoke(lii_polled_batch *b)
     b->started_ms = 0;
     if (b->poller->options.is_scaled)
         b->started_ms = lii_engine_steady_ms(m->engine);
-    if (b->poller->options.is_scaled && b->until_ms <= b->started_ms)
+    if (b->poller->options.is_scaled && atomic_load(&b->until_ms) <= b->started_ms)
         answered(b, LI_E_TIMEOUT, NULL, NULL);
     else if (lii_invoke_give(m->engine, m->info.function, event, &options, &b->loan.records.base, answered, b) != LI_OK)
         answered(b, LI_E_NOMEM, NULL, NULL);
@@ -224,6 +226,7 @@ static void clear(lii_polled_batch *b)
     }
     lii_free(p->allocator, b->items);
     b->items = NULL;
+    b->marks = NULL;
     b->text.len = 0;
     if (!has_more || p->plan.next_up || p->options.is_scaled || b->text.status != LI_OK)
         reset(&b->text, p->allocator);
@@ -242,6 +245,7 @@ void lii_batch_free(lii_polled_batch *b)
         r->next = r->behind;
     if (b->poller->options.is_scaled)
         lii_records_release(b->poller, b->slot.first);
+    lii_marks_release(b);
     b->n = 0;
     clear(b);
     lii_buf_fini(&b->text);
@@ -250,35 +254,47 @@ void lii_batch_free(lii_polled_batch *b)
 
 /* ---- beginning */
 
-/* items, decoded and failed share one allocation. *bytes grows by the size of the records. */
-static li_status take_items(lii_polled_batch *b, size_t *bytes)
+/* The arrays with a member for each item share one allocation. */
+static li_status allocate_items(lii_polled_batch *b)
 {
-    size_t i = 0;
-    size_t end = 0;
     size_t n_decoded = b->poller->registry.len > 0 ? b->n : 0;
-    const lii_plan_slot *slot;
-    const lii_plan_record *r;
+    size_t n_marks = lii_marks_apply(b) ? b->n : 0;
+    size_t n_pointers = 2 * b->n + n_decoded;
 
-    b->items = lii_alloc(b->poller->allocator,
-                         b->n * sizeof(const li_item *) + n_decoded * sizeof(const lii_decoded *) + b->n + 1);
+    b->items = lii_alloc(b->poller->allocator, n_pointers * sizeof(void *) + n_marks * sizeof *b->marks + b->n + 1);
     if (!b->items)
         return LI_E_NOMEM;
-    b->decoded = NULL;
-    if (n_decoded)
-        b->decoded = (const lii_decoded **)(void *)(b->items + b->n);
-    b->failed = (unsigned char *)(void *)(b->items + b->n + n_decoded);
-    b->until_ms = UINT64_MAX;
-    for (slot = b->first; slot; slot = slot->joined) {
+    b->records = (lii_polled_record **)(void *)(b->items + b->n);
+    b->decoded = n_decoded > 0 ? (const lii_decoded **)(void *)(b->records + b->n) : NULL;
+    b->marks = n_marks > 0 ? (atomic_uchar *)(void *)(b->items + n_pointers) : NULL;
+    b->failed = (unsigned char *)(void *)(b->items + n_pointers) + n_marks * sizeof *b->marks;
+    for (size_t i = 0; i < n_marks; i++)
+        atomic_init(&b->marks[i], LII_MARKED_NOTHING);
+    return LI_OK;
+}
+
+/* *bytes grows by the size of the records. */
+static li_status take_items(lii_polled_batch *b, size_t *bytes)
+{
+    uint64_t until_ms = UINT64_MAX;
+    size_t i = 0;
+    size_t end = 0;
+
+    if (allocate_items(b) != LI_OK)
+        return LI_E_NOMEM;
+    for (const lii_plan_slot *slot = b->first; slot; slot = slot->joined) {
         end += slot->n_joined;
-        for (r = slot->first; i < end; i++, r = r->behind) {
-            b->items[i] = lii_record_of(r)->item;
-            if (n_decoded)
-                b->decoded[i] = lii_record_of(r)->decoded;
-            if (r->until_ms < b->until_ms)
-                b->until_ms = r->until_ms;
+        for (lii_plan_record *r = slot->first; i < end; i++, r = r->behind) {
+            b->records[i] = (lii_polled_record *)(void *)r;
+            b->items[i] = b->records[i]->item;
+            if (b->decoded)
+                b->decoded[i] = b->records[i]->decoded;
+            if (r->until_ms < until_ms)
+                until_ms = r->until_ms;
             *bytes += r->size;
         }
     }
+    atomic_store(&b->until_ms, until_ms);
     return LI_OK;
 }
 
@@ -348,9 +364,12 @@ static void conclude(lii_polled_batch *b, int is_refused, uint64_t now_ms)
             lii_plan_refused(plan, slot, now_ms);
         else if (b->reason)
             lii_plan_discarded(plan, slot);
+        else if (other->is_withheld && !b->poller->options.is_queue)
+            lii_plan_withdrawn(plan, slot);
         else
             lii_plan_answered(plan, slot, other->n_done, b->function_error != LI_FUNCTION_ERROR_NONE, now_ms);
     }
+    lii_marks_release(b);
 }
 
 const char *lii_batch_discard_reason(const lii_polled_batch *b)
@@ -496,9 +515,12 @@ void lii_batch_begin(const lii_action *a, uint64_t now_ms)
         return;
     }
     delay_ms = fault == LI_EXPLORE_DELAY ? LI_EXPLORE_DELAY_MS : 0;
-    if (p->options.is_queue)
-        lii_settle_extend_batch(b, now_ms);
     set_in_flight(b, 1);
+    lii_marks_begin(b, now_ms);
+    if (lii_hold_applies(p))
+        lii_hold_before_handler(b, now_ms);
+    else if (p->options.is_queue)
+        lii_settle_extend_batch(b, now_ms);
     if (p->pulled && !b->reason)
         invoke(b); /* its caller is on this thread */
     else
@@ -512,7 +534,7 @@ static void scale(const lii_polled_batch *b, uint64_t now_ms)
 {
     if (b->n_done > 0)
         lii_scale_succeeded(&b->poller->plan, b->is_late, now_ms);
-    else if (b->poller->mapping->info.response_types == 0)
+    else if (b->poller->mapping->info.response_types == 0 && lii_batch_has_failure(b))
         lii_scale_failed(&b->poller->plan);
 }
 
@@ -613,19 +635,20 @@ void lii_batch_end(lii_polled_batch *b, uint64_t now_ms)
     }
     b->poller->reads_records = b->loan.is_read;
     lii_response_count(b, now_ms);
-    lii_figures_note_result(b, now_ms);
+    if (b->n_withheld < b->n || b->n == 0)
+        lii_figures_note_result(b, now_ms);
     if (b->lacks_process && p->options.is_scaled)
         lii_settle_hold(b, now_ms);
     if (lii_batch_is_refused(b)) {
         conclude(b, 1, now_ms);
         return;
     }
-    if (b->n_all_done < b->n)
+    if (b->n > 0 && lii_batch_has_failure(b))
         lii_explore_note_failure(p->engine, p->mapping->name);
     if (b->n_done > 0 && p->options.tumbling_ms)
         lii_window_answered(b);
     if (p->options.is_queue)
-        lii_settle_batch(b);
+        lii_settle_batch(b, now_ms);
     if (p->options.is_scaled)
         scale(b, now_ms);
     if (b->n_done == 0 && lii_batch_is_undeliverable(b))

@@ -85,12 +85,14 @@ static lii_records_order order_of(const lii_poller *p)
     return p->options.is_fifo ? LII_ORDER_KEY : LII_ORDER_NONE;
 }
 
-/* The batch of an ordered queue, such as RabbitMQ's or ActiveMQ's, fails as a whole. */
+/* The batch of an ordered queue, such as RabbitMQ's or ActiveMQ's, ends at its first failure. An engine that keeps work
+ * takes a partial batch response from every other mapping. */
 static lii_records_report report_of(const lii_poller *p)
 {
     const li_mapping *m = p->mapping;
+    int takes_response = m->info.response_types != 0 || (!m->consumer && lii_engine_keeps_work(p->engine));
 
-    if (m->info.response_types == 0 || (p->options.is_queue && !p->options.is_scaled))
+    if (!takes_response || (p->options.is_queue && !p->options.is_scaled))
         return LII_REPORT_NOTHING;
     return names_offsets(m) ? LII_REPORT_OFFSETS : LII_REPORT_IDENTIFIERS;
 }
@@ -119,6 +121,7 @@ static li_status read_loan(lii_records_loan *base, lii_records *records)
 static void discard_loan_result(lii_records_loan *base, li_status why)
 {
     ((lii_batch_loan *)(void *)base)->status = why;
+    base->marks = NULL;
 }
 
 /* ---- the event */
@@ -163,7 +166,7 @@ static li_status write_event(void *mapping, li_invocation *invocation, lii_buf *
     if (loan)
         status = encode_loan(m, loan, event);
     if (lii_loan_lock(invocation) && loan && status != LI_OK)
-        loan->status = status;
+        discard_loan_result(&loan->records, status);
     lii_loan_unlock(invocation);
     if (must_wait)
         pthread_mutex_unlock(&m->turn_lock);
@@ -181,9 +184,44 @@ void lii_lend(lii_batch_loan *loan, const lii_partition *partition, uint32_t att
                                      .retry_after_ms = LII_RETRY_BY_POLICY };
     loan->records.read = read_loan;
     loan->records.discard_result = discard_loan_result;
+    loan->records.marks = NULL;
+    loan->records.extend = NULL;
     loan->records.error[0] = '\0';
     loan->records.has_unreported = 0;
     loan->partition = partition;
     loan->status = LI_OK;
     loan->is_read = 0;
+}
+
+/* ---- marks */
+
+/* The batch stays in flight while turn_lock is held. */
+static void extend_on_handler_thread(void *mapping, li_invocation *invocation)
+{
+    li_mapping *m = mapping;
+    int must_wait = !has_turn(m);
+    char *loan;
+
+    if (must_wait)
+        pthread_mutex_lock(&m->turn_lock);
+    loan = (char *)lii_loan_lock(invocation);
+    lii_loan_unlock(invocation);
+    if (loan)
+        lii_hold_before_handler((lii_polled_batch *)(void *)(loan - offsetof(lii_polled_batch, loan)),
+                                lii_engine_steady_ms(m->engine));
+    if (must_wait)
+        pthread_mutex_unlock(&m->turn_lock);
+}
+
+void lii_lend_marks(lii_polled_batch *b)
+{
+    lii_records_loan *loan = &b->loan.records;
+    const lii_poller *p = b->poller;
+
+    loan->marks = b->marks;
+    loan->hidden_until_ms = p->options.is_scaled ? &b->until_ms : NULL;
+    loan->must_end = &b->must_end;
+    loan->is_volatile = p->mapping->is_volatile;
+    if (b->blocks_turn)
+        loan->extend = extend_on_handler_thread;
 }

@@ -82,6 +82,8 @@ static size_t read_report(const lii_polled_batch *b, const lii_plan_slot *slot, 
     }
     if (offsets.status == LI_OK)
         n_failed = lii_report_read(response.ptr, response.len, b->items + at, n, b->failed + at);
+    else
+        memset(b->failed + at, 1, n);
     lii_buf_fini(&offsets);
     if (n_failed == 0 || n_failed == n || b->poller->options.is_queue)
         return n - n_failed;
@@ -217,11 +219,16 @@ static void read_result(lii_polled_batch *b, const li_invoke_result *result)
     b->is_late = p->options.is_scaled &&
                  lii_engine_steady_ms(p->engine) - b->started_ms > 2 * (result->duration_ns / 1000000) + LATE_MS;
     memcpy(b->version, result->executed_version, sizeof b->version);
-    for (slot = b->first; slot && !is_failed; at += slot->n_joined, slot = slot->joined) {
-        size_t n = slot->n_joined;
+    for (slot = b->first; slot; at += slot->n_joined, slot = slot->joined) {
+        size_t n = is_failed ? 0 : slot->n_joined;
 
-        if (is_reporting && b->n > 0)
+        if (!is_failed && is_reporting && b->n > 0)
             n = read_report(b, slot, lii_piece(result->payload, result->payload_len), at);
+        else
+            memset(b->failed + at, is_failed, slot->n_joined);
+        if (b->marks)
+            n = lii_marks_correct(b, at, slot->n_joined);
+        lii_batch_of(slot)->is_withheld = lii_mark_is_withheld(lii_mark_of(b, at));
         lii_batch_of(slot)->n_done = n;
         b->n_all_done += n;
     }
@@ -229,10 +236,28 @@ static void read_result(lii_polled_batch *b, const li_invoke_result *result)
         warn_of_ignored_report(p->mapping, lii_piece(result->payload, result->payload_len));
     if (b->n == 0 && !is_failed) /* the final invocation of a tumbling window */
         b->n_done = b->n_all_done = 1;
-    if (is_failed || b->n_all_done < b->n)
-        describe_failure(b, result, !is_failed);
-    if (b->n_all_done == 0 && b->n > 0)
+    if (!lii_batch_has_failure(b))
+        return;
+    describe_failure(b, result, !is_failed);
+    if (b->n > 0 && (b->n_all_done == 0 || is_failed))
         log_failure(b);
+}
+
+/* The invocation has no result that counts, for example because li_engine_close has interrupted it. Its finished records
+ * stay finished, and the others use no attempt. */
+static void read_marks_alone(lii_polled_batch *b)
+{
+    li_invoke_result result;
+
+    for (size_t i = 0; i < b->n; i++) {
+        unsigned char nothing = LII_MARKED_NOTHING;
+
+        atomic_compare_exchange_strong(&b->marks[i], &nothing, LII_MARKED_WITHHELD);
+    }
+    li_invoke_result_init(&result, sizeof result);
+    result.function_error = LI_FUNCTION_ERROR_UNHANDLED;
+    b->status = LI_OK;
+    read_result(b, &result);
 }
 
 static const char *journal_text_of(const lii_polled_batch *b, li_status status)
@@ -241,7 +266,7 @@ static const char *journal_text_of(const lii_polled_batch *b, li_status status)
 
     if (status != LI_OK)
         return li_status_name(status);
-    if (b->n_all_done >= n_needed)
+    if (b->n_all_done >= n_needed || (b->n_withheld > 0 && !lii_batch_has_failure(b)))
         return "done";
     return "failed";
 }
@@ -252,15 +277,20 @@ void lii_response_read(lii_polled_batch *b, li_status status, const li_invoke_re
     const li_mapping *m = b->poller->mapping;
     lii_plan_slot *slot;
 
-    for (slot = b->first; slot; slot = slot->joined)
+    for (slot = b->first; slot; slot = slot->joined) {
         lii_batch_of(slot)->n_done = 0;
+        lii_batch_of(slot)->is_withheld = 0;
+    }
     b->n_all_done = 0;
+    b->n_withheld = 0;
     b->function_error = LI_FUNCTION_ERROR_NONE;
     b->status_code = 0;
     b->status = status;
     b->is_too_large = status == LI_E_TOO_LARGE;
     if (status == LI_OK)
         read_result(b, result);
+    else if (lii_marks_count_done(b) > 0)
+        read_marks_alone(b);
     else
         snprintf(b->error, sizeof b->error, "the function was not invoked: %s", li_strerror(status));
     if (lii_batch_is_undeliverable(b) && !m->options.on_failure && !lii_failed_keeps_batches(m->engine)) {
@@ -298,23 +328,25 @@ void lii_response_count(const lii_polled_batch *b, uint64_t now_ms)
     const lii_poller *p = b->poller;
     li_mapping *m = p->mapping;
     size_t n_done = b->n_all_done < b->n ? b->n_all_done : b->n;
+    size_t n_started = b->n - b->n_withheld;
     int is_invoked = !lii_batch_is_refused(b);
+    int is_working = b->n_all_done > 0 || !lii_batch_has_failure(b);
 
     pthread_mutex_lock(&m->registry->lock);
     if (is_invoked)
         m->info.invoked++;
-    if (is_invoked && b->n_all_done == 0)
+    if (is_invoked && !is_working)
         m->info.failed++;
     if (!p->options.is_queue)
         m->info.deleted += n_done;
     if (is_invoked || !p->options.is_scaled)
-        m->locked.result = b->n_all_done > 0 ? "OK" : call_failed;
+        m->locked.result = is_working ? "OK" : call_failed;
     pthread_mutex_unlock(&m->registry->lock);
     if (!is_invoked)
         return;
-    lii_poller_count(p, "InvokedEventCount", b->n);
-    lii_poller_count(p, "FailedInvokeEventCount", b->n - n_done);
-    if (n_done < b->n)
+    lii_poller_count(p, "InvokedEventCount", n_started);
+    lii_poller_count(p, "FailedInvokeEventCount", n_started - n_done);
+    if (n_done < n_started)
         lii_mapping_count_error(m, "InvokeErrorCount");
     if (!p->options.is_queue)
         measure_age(b, lii_engine_date_of(b->poller->engine, now_ms));

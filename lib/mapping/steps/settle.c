@@ -169,6 +169,11 @@ void lii_settle(const lii_partition *queue, const li_item *const *items, size_t 
     }
 }
 
+li_status lii_settle_hide(const lii_partition *queue, const li_item *const *items, size_t n, uint64_t hidden_ms)
+{
+    return call_source(queue, items, n, LI_SETTLE_EXTEND, hidden_ms);
+}
+
 static li_status call_again(const unsettled *u, uint64_t now_ms)
 {
     LII_ASSERT(u->kind != LI_SETTLE_EXTEND);
@@ -267,12 +272,12 @@ void lii_settle_extend_batch(lii_polled_batch *b, uint64_t now_ms)
     lii_plan_record *r = b->slot.first;
     size_t i;
 
-    if (!can_extend(b->poller->mapping) || b->until_ms >= now_ms + timeout_ms)
+    if (!can_extend(b->poller->mapping) || atomic_load(&b->until_ms) >= now_ms + timeout_ms)
         return;
     lii_settle(lii_partition_of(b->slot.partition), b->items, b->n, LI_SETTLE_EXTEND, timeout_ms + EXTENDED_MS);
-    b->until_ms = now_ms + timeout_ms + EXTENDED_MS;
+    atomic_store(&b->until_ms, now_ms + timeout_ms + EXTENDED_MS);
     for (i = 0; i < b->n; i++, r = r->behind)
-        r->until_ms = b->until_ms;
+        r->until_ms = now_ms + timeout_ms + EXTENDED_MS;
 }
 
 static void hold_slot(const lii_partition *queue, lii_plan_slot *slot, uint64_t now_ms)
@@ -290,13 +295,14 @@ static void hold_slot(const lii_partition *queue, lii_plan_slot *slot, uint64_t 
 }
 
 /* A message that became visible again would have used up one of its receives, and could reach the dead-letter queue
- * without having run. The messages that are being gathered wait behind the batch, so they are held too. */
+ * without having run. The messages that are being gathered wait behind the batch, so they are held too. Where hold.c
+ * applies, it has done that. */
 void lii_settle_hold(lii_polled_batch *b, uint64_t now_ms)
 {
     const lii_partition *queue = lii_partition_of(b->slot.partition);
     const li_source_ops *ops = &b->poller->mapping->ops;
 
-    if (!ops->change && !ops->extend)
+    if ((!ops->change && !ops->extend) || lii_hold_applies(b->poller))
         return;
     hold_slot(queue, &b->slot, now_ms);
     hold_slot(queue, b->slot.partition->slots[0], now_ms);
@@ -304,39 +310,93 @@ void lii_settle_hold(lii_polled_batch *b, uint64_t now_ms)
 
 /* ---- results */
 
+/* A local queue does not count the receive of a message that has not started, so restarts and failing neighbors do not
+ * move it to the dead-letter queue. */
+static void uncount(const lii_partition *queue, const li_item *const *items, size_t n)
+{
+    const li_mapping *m = queue->poller->mapping;
+    lii_buf list;
+
+    if (!m->is_local)
+        return;
+    lii_buf_init(&list, queue->poller->allocator);
+    lii_source_local_list(&m->source, items, n, &list);
+    lii_source_local_uncount(&list);
+}
+
+void lii_settle_return(const lii_partition *queue, const li_item *const *items, size_t n)
+{
+    uncount(queue, items, n);
+    lii_settle(queue, items, n, LI_SETTLE_RETRY, 0);
+}
+
 static void give_back(const lii_partition *queue, const lii_plan_record *r)
 {
     for (; r; r = r->behind)
         lii_settle(queue, &lii_record_of(r)->item, 1, LI_SETTLE_RETRY, 0);
 }
 
-/* Returns how message i of the batch is settled, or 0 if it comes back when its visibility timeout ends (ESM-78). A
- * broker's message that is too large for any event is dropped (ESM-52). */
-static int32_t fate(const lii_polled_batch *b, size_t i)
-{
-    const li_source_ops *ops = &b->poller->mapping->ops;
-    int is_leased = (ops->caps & LI_SOURCE_LEASED) != 0;
+typedef enum message_fate {
+    FATE_NONE, /* it has been settled while its batch ran, or is the queue's again */
+    FATE_DONE,
+    FATE_TOO_LARGE, /* for any event, so a broker drops it (ESM-52) */
+    FATE_FAILED,
+    FATE_WITHHELD,
+    FATE_HELD_BACK /* it waits behind a failed message of a FIFO queue */
+} message_fate;
 
-    if (b->is_too_large && b->n == 1 && !is_leased && ops->traits)
-        return LI_SETTLE_DROP;
-    if (b->status == LI_OK && b->n_done > 0 && (b->n_done == b->n || !b->failed[i]))
-        return LI_SETTLE_DONE;
-    return is_leased ? 0 : LI_SETTLE_RETRY;
+static int is_leased(const lii_poller *p)
+{
+    return (p->mapping->ops.caps & LI_SOURCE_LEASED) != 0;
 }
 
-/* The fetch has hidden these messages for the function's timeout. A job queue's default of an hour must not delay their retry. */
-static void restore_visibility(const lii_partition *queue, const li_item *const *items, size_t n)
+static message_fate withheld_fate(const lii_polled_batch *b, size_t i, uint64_t now_ms)
 {
-    const li_mapping *m = queue->poller->mapping;
+    if (b->records[i]->plan.until_ms <= now_ms && is_leased(b->poller))
+        return FATE_NONE;
+    if (b->poller->options.is_fifo && lii_batch_has_failure(b))
+        return FATE_HELD_BACK;
+    return FATE_WITHHELD;
+}
+
+static message_fate fate_of(const lii_polled_batch *b, size_t i, uint64_t now_ms)
+{
+    if (b->records[i]->is_settled)
+        return FATE_NONE;
+    if (b->is_too_large && b->n == 1 && !is_leased(b->poller) && b->poller->mapping->ops.traits)
+        return FATE_TOO_LARGE;
+    if (b->status == LI_OK && b->n_done > 0 && (b->n_done == b->n || !b->failed[i]))
+        return FATE_DONE;
+    return lii_mark_is_withheld(lii_mark_of(b, i)) ? withheld_fate(b, i, now_ms) : FATE_FAILED;
+}
+
+/* Whether messages may be hidden for another time than hidden_ms, their queue's visibility timeout. A job queue's default
+ * timeout of an hour does that, and so does hold.c, from which a remote source also learns how long to hide new messages. */
+static int has_own_visibility(const lii_polled_batch *b, size_t at, size_t n, uint64_t hidden_ms)
+{
+    const lii_poller *p = b->poller;
+
+    if (p->timeout_ms == LI_JOBS_TIMEOUT_MS && hidden_ms < LI_JOBS_TIMEOUT_MS)
+        return 1;
+    for (size_t i = at; i < at + n; i++)
+        if (b->records[i]->is_extended)
+            return 1;
+    return lii_hold_applies(p) && !p->mapping->is_local;
+}
+
+/* A failed message comes back when its queue's visibility timeout ends (ESM-78), or else after a backoff. */
+static void retry_later(const lii_polled_batch *b, size_t at, size_t n)
+{
+    const lii_partition *queue = lii_partition_of(b->slot.partition);
     uint64_t hidden_ms;
 
-    if (queue->poller->timeout_ms != LI_JOBS_TIMEOUT_MS)
+    if (!is_leased(b->poller)) {
+        lii_settle(queue, b->items + at, n, LI_SETTLE_RETRY, lii_plan_backoff_ms(queue->failures));
         return;
-    pthread_mutex_lock(&m->registry->lock);
-    hidden_ms = m->locked.hidden_ms;
-    pthread_mutex_unlock(&m->registry->lock);
-    if (hidden_ms < LI_JOBS_TIMEOUT_MS)
-        lii_settle(queue, items, n, LI_SETTLE_RETRY, hidden_ms);
+    }
+    hidden_ms = lii_hold_visibility_ms(b->poller);
+    if (hidden_ms != UINT64_MAX && has_own_visibility(b, at, n, hidden_ms))
+        lii_settle(queue, b->items + at, n, LI_SETTLE_RETRY, hidden_ms);
 }
 
 /* The only message of the batch is too large for an event. Returns how to settle it. */
@@ -351,39 +411,55 @@ static int32_t give_up_message(const lii_polled_batch *b)
     return LI_SETTLE_DROP;
 }
 
-/* After a failure, the messages that wait behind the batch are given back at once, so that they do not overtake it
- * (ESM-92, 93). */
-void lii_settle_batch(const lii_polled_batch *b)
+/* Settles n messages from index at, which have the same fate. */
+static void settle_messages(const lii_polled_batch *b, size_t at, size_t n, message_fate fate)
+{
+    const lii_partition *queue = lii_partition_of(b->slot.partition);
+
+    if (fate == FATE_HELD_BACK)
+        uncount(queue, b->items + at, n);
+    if (fate == FATE_DONE)
+        lii_settle(queue, b->items + at, n, LI_SETTLE_DONE, 0);
+    else if (fate == FATE_WITHHELD)
+        lii_settle_return(queue, b->items + at, n);
+    else if (fate == FATE_TOO_LARGE && give_up_message(b) == LI_SETTLE_DROP)
+        lii_settle(queue, b->items + at, n, LI_SETTLE_DROP, 0);
+    else if (fate != FATE_NONE)
+        retry_later(b, at, n);
+}
+
+static void count_failures(const lii_polled_batch *b)
 {
     lii_partition *queue = lii_partition_of(b->slot.partition);
-    const lii_plan_record *r = b->slot.first;
-    size_t i, to;
 
-    if (b->n_done == b->n)
+    if (lii_batch_has_failure(b))
+        queue->failures = b->poller->mapping->ops.traits ? queue->failures + 1 : 1;
+    else if (b->n_done > 0)
         queue->failures = 0;
-    else if (b->poller->mapping->ops.traits)
-        queue->failures = queue->failures + 1;
-    else
-        queue->failures = 1;
-    for (i = 0; i < b->n; i = to) {
-        int32_t kind = fate(b, i);
+}
 
-        for (to = b->n_done == b->n ? b->n : i + 1; to < b->n && fate(b, to) == kind;)
+/* If the batch is incomplete, the messages that wait behind it are given back at once, so that they do not overtake it
+ * (ESM-92, 93). */
+void lii_settle_batch(const lii_polled_batch *b, uint64_t now_ms)
+{
+    const lii_partition *queue = lii_partition_of(b->slot.partition);
+    const lii_plan_record *behind = b->records[b->n - 1]->plan.behind;
+    size_t to;
+
+    count_failures(b);
+    for (size_t i = 0; i < b->n; i = to) {
+        message_fate fate = fate_of(b, i, now_ms);
+
+        to = i + 1;
+        while (to < b->n && fate_of(b, to, now_ms) == fate)
             to++;
-        if (kind == LI_SETTLE_DROP)
-            kind = give_up_message(b);
-        if (kind == LI_SETTLE_RETRY)
-            lii_settle(queue, b->items + i, to - i, kind, lii_plan_backoff_ms(queue->failures));
-        else if (kind != 0)
-            lii_settle(queue, b->items + i, to - i, kind, 0);
-        else
-            restore_visibility(queue, b->items + i, to - i);
+        settle_messages(b, i, to - i, fate);
     }
     if (b->n_done == b->n)
         return;
-    for (i = 0; i < b->n; i++)
-        r = r->behind;
-    give_back(queue, r);
+    for (const lii_plan_record *r = behind; r && lii_engine_keeps_work(b->poller->engine); r = r->behind)
+        uncount(queue, &lii_record_of(r)->item, 1);
+    give_back(queue, behind);
 }
 
 /* ---- shutdown. Clean restarts must not move a healthy message of a local queue to its dead-letter queue, so the

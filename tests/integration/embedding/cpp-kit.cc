@@ -256,6 +256,21 @@ static void messages_of_a_job_queue_wait_at_a_concurrency_of_0()
     assert(has(app.warnings(), "read has a concurrency of 0") && inbox.messages().size() == 1);
 }
 
+static void each_record_of_a_job_queue_has_the_whole_timeout()
+{
+    test app;
+    std::string shipped;
+    const auto ship = [&](const record &order, context &around) {
+        around.simulate(4s);
+        shipped += order.value();
+    };
+    app.use_job_defaults().function("ship", each_record(ship), 30s).on_queue(app.add_queue("orders"));
+    for (const char order : "0123456789"s)
+        app.queue("orders").send(std::string(1, order));
+    app.settle();
+    assert(shipped == "0123456789" && app.queue("orders").messages().empty() && app.warnings().empty());
+}
+
 static void a_full_source_names_its_limits()
 {
     test app;
@@ -392,6 +407,7 @@ try {
     lost_and_paused_events_are_shown();
     errors_of_a_queue_name_their_remedy();
     messages_of_a_job_queue_wait_at_a_concurrency_of_0();
+    each_record_of_a_job_queue_has_the_whole_timeout();
     a_full_source_names_its_limits();
     a_test_as_an_engine_takes_logical_ids();
     settings_without_effect_are_warned_of();

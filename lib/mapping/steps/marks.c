@@ -1,0 +1,198 @@
+/* marks.c - the results of a batch's single records, in an engine that keeps work. The loops of records/batch.c mark the
+ * records that they have finished or withheld, and such a mark takes precedence over the result of the invocation.
+ *
+ * A batch can run for long, and the process may exit before it ends. So the mapping's turn settles the finished records of
+ * running batches once a second, and when the engine begins to stop. invoke.c, response.c and batches.c call it. */
+#include "mapping/poller.h"
+
+enum { LOOK_MS = 1000, SETTLED_AT_ONCE = 64 };
+
+/* The state of a tumbling window comes only with the response. */
+int lii_marks_apply(const lii_polled_batch *b)
+{
+    const lii_poller *p = b->poller;
+
+    return lii_engine_keeps_work(p->engine) && !b->reason && b->n > 1 && !p->options.tumbling_ms;
+}
+
+void lii_marks_begin(lii_polled_batch *b, uint64_t now_ms)
+{
+    lii_poller *p = b->poller;
+
+    b->begun_ms = now_ms;
+    b->n_marked_done = 0;
+    atomic_store(&b->must_end, 0);
+    if (b->marks && p->marks_ms == 0 && p->mapping->registry->is_real_time)
+        p->marks_ms = now_ms + LOOK_MS;
+}
+
+size_t lii_marks_count_done(const lii_polled_batch *b)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; b->marks && i < b->n; i++)
+        if (lii_mark_is_done(lii_mark_of(b, i)))
+            n++;
+    return n;
+}
+
+/* ---- the result */
+
+size_t lii_marks_correct(lii_polled_batch *b, size_t at, size_t n)
+{
+    size_t n_done = 0;
+    int has_gap = 0;
+
+    for (size_t i = at; i < at + n; i++) {
+        lii_mark mark = lii_mark_of(b, i);
+
+        if (mark != LII_MARKED_NOTHING)
+            b->failed[i] = !lii_mark_is_done(mark);
+        if (lii_mark_is_withheld(mark))
+            b->n_withheld++;
+        if (b->failed[i])
+            has_gap = 1;
+        else if (!has_gap || b->poller->options.is_queue)
+            n_done++;
+    }
+    return n_done;
+}
+
+/* ---- while a batch runs */
+
+static int change_mark(lii_polled_batch *b, size_t i, lii_mark from, lii_mark to)
+{
+    unsigned char expected = (unsigned char)from;
+
+    return atomic_compare_exchange_strong(&b->marks[i], &expected, (unsigned char)to);
+}
+
+/* Deletes the finished messages, or returns the withheld ones. The changed mark keeps the handler from starting those. */
+static void settle_marked(lii_polled_batch *b, lii_mark mark)
+{
+    const lii_partition *queue = lii_partition_of(b->slot.partition);
+    lii_mark settled = mark == LII_MARKED_DONE ? LII_MARKED_DELETED : LII_MARKED_RETURNED;
+    const li_item *items[SETTLED_AT_ONCE];
+    size_t n = 0;
+
+    for (size_t i = 0; i < b->n; i++) {
+        if (change_mark(b, i, mark, settled)) {
+            b->records[i]->is_settled = 1;
+            items[n++] = b->items[i];
+        }
+        if (n == 0 || (n < SETTLED_AT_ONCE && i + 1 < b->n))
+            continue;
+        if (mark == LII_MARKED_DONE)
+            lii_settle(queue, items, n, LI_SETTLE_DONE, 0);
+        else
+            lii_settle_return(queue, items, n);
+        n = 0;
+    }
+}
+
+/* The checkpoint may then pass these records, and release them. The batch still needs them, so it keeps their fetches. */
+static void pass_finished(lii_polled_batch *b)
+{
+    size_t at = 0;
+
+    for (lii_plan_slot *slot = b->first; slot; at += slot->n_joined, slot = slot->joined) {
+        for (size_t i = at; i < at + slot->n_joined && lii_mark_is_done(lii_mark_of(b, i)); i++) {
+            lii_polled_record *record = b->records[i];
+
+            if (record->is_settled)
+                continue;
+            record->is_settled = 1;
+            record->fetched->refs++;
+            record->next_kept = b->kept;
+            b->kept = record;
+            lii_plan_finished_early(&b->poller->plan, slot, &record->plan);
+        }
+    }
+}
+
+void lii_marks_release(lii_polled_batch *b)
+{
+    while (b->kept) {
+        lii_polled_record *record = b->kept;
+
+        b->kept = record->next_kept;
+        lii_fetched_release(b->poller, record->fetched);
+    }
+}
+
+static void note_progress(lii_polled_batch *b, uint64_t now_ms)
+{
+    for (lii_plan_slot *slot = b->first; slot; slot = slot->joined)
+        lii_partition_of(slot->partition)->work_ms = now_ms;
+    b->poller->progress_ms = now_ms;
+}
+
+/* A rebalance, a pause or an update of the mapping must not wait for all records of a slow batch. */
+static int is_unwanted(const lii_polled_batch *b)
+{
+    const lii_plan *plan = &b->poller->plan;
+
+    for (const lii_plan_slot *slot = b->first; slot; slot = slot->joined)
+        if (slot->partition->lost_ms != UINT64_MAX)
+            return 1;
+    return !plan->is_wanted || plan->is_held;
+}
+
+/* A returned message of an ordered queue could overtake the running one. */
+static void look_at_batch(lii_polled_batch *b, uint64_t now_ms)
+{
+    const lii_poller *p = b->poller;
+    size_t n_done = lii_marks_count_done(b);
+
+    atomic_store(&b->must_end, is_unwanted(b));
+    if (p->is_stopping && p->options.is_scaled && !p->options.is_fifo)
+        settle_marked(b, LII_MARKED_WITHHELD);
+    if (n_done == b->n_marked_done)
+        return;
+    b->n_marked_done = n_done;
+    note_progress(b, now_ms);
+    if (p->options.is_queue)
+        settle_marked(b, LII_MARKED_DONE);
+    else
+        pass_finished(b);
+}
+
+/* Once the engine is stopping, no batch starts another record, so one look finds all that end before their batch. */
+void lii_marks_look(lii_poller *p, uint64_t now_ms)
+{
+    int begins_to_stop = p->is_stopping && !p->has_seen_stop;
+    int is_due = p->marks_ms != 0 && p->marks_ms <= now_ms;
+
+    p->has_seen_stop = p->is_stopping;
+    if (!is_due && !begins_to_stop)
+        return;
+    p->marks_ms = 0;
+    for (lii_plan_partition *each = p->plan.first; each; each = each->next) {
+        for (lii_polled_batch *b = lii_partition_of(each)->batches; b; b = b->next) {
+            if (!b->is_in_flight || !b->marks)
+                continue;
+            look_at_batch(b, now_ms);
+            if (p->mapping->registry->is_real_time)
+                p->marks_ms = now_ms + LOOK_MS;
+        }
+    }
+}
+
+uint64_t lii_marks_due_ms(lii_poller *p)
+{
+    if (p->plan.n_running == 0)
+        p->marks_ms = 0;
+    return p->marks_ms != 0 ? p->marks_ms : UINT64_MAX;
+}
+
+/* On a virtual clock, the handler has marked all records before their simulated time passes. Each of them explains the
+ * wait for one timeout. */
+void lii_marks_note_simulated(lii_polled_batch *b)
+{
+    const lii_poller *p = b->poller;
+    uint64_t now_ms = lii_engine_steady_ms(p->engine);
+    uint64_t end_ms = b->begun_ms + lii_marks_count_done(b) * p->timeout_ms;
+
+    if (end_ms > b->begun_ms && end_ms > lii_partition_of(b->slot.partition)->work_ms)
+        note_progress(b, end_ms < now_ms ? end_ms : now_ms);
+}
