@@ -348,6 +348,8 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_
     }
     give_back_locked(engine);
     if (is_threaded)
+        drain_mappings_locked(engine);
+    if (is_threaded)
         is_stopped = wait_until_idle_locked(engine, deadline, deadline_ms, keeps_waiting_locked, user) &&
                      wait_for_workers_locked(engine, deadline, keeps_waiting_locked, user);
     else
