@@ -265,7 +265,7 @@ static void each_record_of_a_job_queue_has_the_whole_timeout()
         shipped += order.value();
     };
     app.use_job_defaults().function("ship", each_record(ship), 30s).on_queue(app.add_queue("orders"));
-    for (const char order : "0123456789"s)
+    for (const char order : std::string("0123456789"))
         app.queue("orders").send(std::string(1, order));
     app.settle();
     assert(shipped == "0123456789" && app.queue("orders").messages().empty() && app.warnings().empty());
