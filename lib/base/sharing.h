@@ -33,6 +33,8 @@ typedef struct lii_sharing_ops {
     li_status (*locate)(void *self, const li_id *id, li_event_header *header);
     li_status (*open_lanes)(void *self, const char *function);       /* those of its lanes that have events */
     li_status (*count_lane)(void *self, uint32_t lane, uint64_t *n); /* waiting and leased events */
+    /* Brings li_queue_ops.stats up to date with what other processes have finished, unless the queue is large. */
+    void (*recount)(void *self);
     /* Asks the database for the event that has a unique key. LI_E_NOT_FOUND: none has. */
     li_status (*find_unique)(void *self, const char *lane, li_slice key, li_id *id);
     /* Whether the event of this lease is due again or has a newer lease, so that its handler should stop. */

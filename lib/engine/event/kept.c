@@ -271,6 +271,8 @@ li_status lii_kept_check_room(li_engine *engine, const li_queue_event *events, s
         count_if_due(engine, 1);
     else
         count_soon(engine);
+    if (engine->sharing.ops)
+        engine->sharing.ops->recount(engine->sharing.self);
     over = find_excess_with(engine, more);
     if (!over.limit)
         return LI_OK;

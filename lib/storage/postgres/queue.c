@@ -444,6 +444,11 @@ static int queue_has_successor(void *self, uint64_t token)
     return has_successor;
 }
 
+static void recount(void *self)
+{
+    lii_pg_recount(self);
+}
+
 static const lii_sharing_ops sharing_ops = {
     .watch = watch,
     .start_polling = lii_pg_start_polling,
@@ -453,6 +458,7 @@ static const lii_sharing_ops sharing_ops = {
     .locate = lii_pg_locate,
     .open_lanes = lii_pg_open_lanes,
     .count_lane = lii_pg_count_lane,
+    .recount = recount,
     .find_unique = lii_pg_find_unique,
     .is_superseded = queue_is_superseded,
     .has_successor = queue_has_successor,

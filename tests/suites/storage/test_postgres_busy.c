@@ -39,6 +39,27 @@ START_TEST(test_another_engine_does_not_retry_a_job_beside_its_handler)
 }
 END_TEST
 
+/* The sender's own count still has the jobs that the other engine has run. */
+START_TEST(test_a_send_beside_failed_jobs_is_not_refused_for_an_old_count)
+{
+    li_engine *worker;
+
+    MUST(li_config_set(busy.jobs, "limits.queued_events", 10, &rig.err));
+    send_job("charge", "{}", NULL, 0);
+    WAIT_WHILE(count_queued("charge") > 0) run_what_is_due();
+    MUST(li_jobs_open(&worker, busy.part, busy.where, NULL, NULL, &rig.err));
+    MUST(li_function_add(worker, "mail", note_run, NULL, &rig.err));
+    MUST(li_engine_start(worker, 2, &rig.err));
+    for (int round = 0; round < 3; round++) {
+        for (int i = 0; i < 9; i++)
+            send_job("mail", "{}", NULL, 0);
+        WAIT_UNTIL(strcmp(pg_ask(&server, "SELECT count(*) FROM lambdainvoke.event"), "0") == 0);
+    }
+    MUST(li_engine_close(worker, 1, NULL, NULL));
+    MUST(li_engine_free(worker));
+}
+END_TEST
+
 static void begin(void)
 {
     ck_assert_int_eq(pg_start(&server), 0);
@@ -63,6 +84,7 @@ Suite *suite_postgres_busy(void)
     tcase_add_checked_fixture(c, set_up, busy_tear_down);
     busy_add_cases(c);
     tcase_add_test(c, test_another_engine_does_not_retry_a_job_beside_its_handler);
+    tcase_add_test(c, test_a_send_beside_failed_jobs_is_not_refused_for_an_old_count);
     suite_add_tcase(suite, c);
     return suite;
 }
