@@ -161,8 +161,10 @@ const char lii_pg_sql_put_unique[] =
     "    END LOOP;\n"
     "END $$;\n";
 
-/* A role that may only call submit() needs no further grants for these triggers. */
-#define AS_OWNER "SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off"
+/* A role that may only call submit() needs no further grants for these triggers. The planner's statistics know nothing
+ * of a transaction's own rows, so it would read all of them for each. */
+#define AS_OWNER \
+    "SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off"
 
 /* Runs before an event with a key is inserted. A host's event becomes the successor of a cancelled holder.
  *
