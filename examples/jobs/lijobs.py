@@ -65,13 +65,14 @@ class Task(Generic[P]):
     schedule: str | None
     delay: float = 0
     key: str | None = None
+    replaces: bool = False
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> object:
         return self.handler(*args, **kwargs)
 
-    def using(self, *, delay: float = 0, key: str | None = None) -> Task[P]:
-        """Sets a delay in seconds, or a unique key, for `send`."""
-        return replace(self, delay=delay, key=key)
+    def using(self, *, delay: float = 0, key: str | None = None, replaces: bool = False) -> Task[P]:
+        """Sets a delay in seconds, or a unique key, for `send`. With `replaces`, the newest job of that key wins."""
+        return replace(self, delay=delay, key=key, replaces=replaces)
 
     def send(self, db: Any, /, *args: P.args, **kwargs: P.kwargs) -> None:
         """Queues a job in the transaction of `db`, a cursor, or a connection of sqlite3, psycopg or SQLAlchemy."""
@@ -81,10 +82,13 @@ class Task(Generic[P]):
         payload = json.dumps(arguments, allow_nan=False)
         execute = getattr(db, "exec_driver_sql", None) or db.execute  # SQLAlchemy's execute takes no plain SQL
         if self.queue.is_postgres:
-            sql = "SELECT lambdainvoke.submit(%s, %s::json, make_interval(secs => %s), %s::text)"
+            more = ", replaces => true" if self.replaces else ""
+            sql = f"SELECT lambdainvoke.submit(%s, %s::json, make_interval(secs => %s), %s::text{more})"
             result = execute(sql, (self.name, payload, self.delay, self.key))
         else:
-            sql = "INSERT INTO lambdainvoke_outbox (function, payload, run_at, unique_key) VALUES (:name, :json, :at, :key)"
+            column, value = (", replaces", ", 1") if self.replaces else ("", "")  # a table may lack this column
+            columns = f"function, payload, run_at, unique_key{column}"
+            sql = f"INSERT INTO lambdainvoke_outbox ({columns}) VALUES (:name, :json, :at, :key{value})"
             run_at = time.time() + self.delay if self.delay else None
             result = execute(sql, {"name": self.name, "json": payload, "at": run_at, "key": self.key})
         if inspect.isawaitable(result):

@@ -114,6 +114,7 @@ def check_handlers(shop):
     listing = shop.command("list", "--function", "trouble", "--state", "failed")
     assert "NoRetry: xxx" in listing and " the cause\n" in listing, listing
 
+    shop.post("/send/hold/newest?delay=3600&key=k&replaces")
     shop.post("/send/leave/goodbye")
     [failed] = shop.await_jobs("leave", "failed", 1)
     message, _, first_frame, *_ = failed["error_message"].splitlines()
@@ -124,7 +125,7 @@ def check_handlers(shop):
     hung = shop.starts("hang")
     wait_until("the end of the hung processes", lambda: hung and all(has_ended(s.pid) and has_ended(s.value) for s in hung))
 
-    shop.await_jobs("hold", "scheduled", 1)
+    assert "newest" in str(shop.await_jobs("hold", "scheduled", 1))
     assert not shop.starts("hold")
     cancelled = shop.hold("cancelled")
     shop.command("cancel", shop.await_jobs("hold", "running", 1)[0]["id"])

@@ -96,7 +96,8 @@ def create_app():
     def send(name, argument):
         query = flask.request.args
         with transaction() as db:
-            jobs.tasks[name].using(delay=float(query.get("delay", 0)), key=query.get("key")).send(db, argument)
+            task = jobs.tasks[name]
+            task.using(delay=float(query.get("delay", 0)), key=query.get("key"), replaces="replaces" in query).send(db, argument)
         return ""
 
     return app
