@@ -311,7 +311,7 @@ class WithPostgres(WithWorkers):
     def test_tables_are_neither_created_nor_upgraded(self) -> None:
         self.program.stop()
         self.db.ask(
-            f"SET search_path = {self.schema}; UPDATE meta SET version = 5; "
+            f"SET search_path = {self.schema}; UPDATE meta SET version = 5; DROP FUNCTION follow_cancelled, take_key CASCADE; "
             "ALTER TABLE event DROP successor CASCADE; DROP INDEX event_retrying, setting_failed"
         )
         first, second, _ = self.ids("mail", "scheduled")
