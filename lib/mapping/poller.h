@@ -118,7 +118,7 @@ typedef struct lii_polled_batch {
     li_id id;             /* of the invocation; a retry keeps it (ESM-175) */
     const li_item **items;
     lii_polled_record **records; /* for each item */
-    atomic_uchar *marks;         /* a lii_mark for each item; NULL: they share the result of the invocation */
+    atomic_uchar *marks;         /* a lii_batch_mark for each item; NULL: they share the result of the invocation */
     unsigned char *failed; /* for each item, whether a partial batch response or its mark says that it is not done */
     const lii_decoded **decoded; /* for each item; NULL if the mapping has no schema registry */
     size_t n;
@@ -259,17 +259,17 @@ static inline const lii_polled_record *lii_record_of(const lii_plan_record *reco
     return (const lii_polled_record *)(const void *)record;
 }
 
-static inline lii_mark lii_mark_of(const lii_polled_batch *batch, size_t i)
+static inline lii_batch_mark lii_mark_of(const lii_polled_batch *batch, size_t i)
 {
-    return batch->marks ? (lii_mark)atomic_load(&batch->marks[i]) : LII_MARKED_NOTHING;
+    return batch->marks ? (lii_batch_mark)atomic_load(&batch->marks[i]) : LII_MARKED_NOTHING;
 }
 
-static inline int lii_mark_is_done(lii_mark mark)
+static inline int lii_mark_is_done(lii_batch_mark mark)
 {
     return mark == LII_MARKED_DONE || mark == LII_MARKED_DELETED;
 }
 
-static inline int lii_mark_is_withheld(lii_mark mark)
+static inline int lii_mark_is_withheld(lii_batch_mark mark)
 {
     return mark == LII_MARKED_WITHHELD || mark == LII_MARKED_RETURNED;
 }

@@ -67,7 +67,7 @@ static void *repeater_main(void *user)
     lii_unsettled_state *all = &engine->locked.unsettled;
 
     pthread_mutex_lock(&engine->lock);
-    while (!all->is_ending && !lii_engine_has_run(engine)) {
+    while (!all->is_ending && !atomic_load(&engine->has_run)) {
         if (!lii_timer_run_if_due_locked(engine, &all->timer))
             lii_clock_wait(engine->clock, &engine->changed, &engine->lock,
                            all->timer.node.place ? all->due_ns : LI_NEVER);
@@ -81,7 +81,7 @@ static void wake_repeater_locked(li_engine *engine)
     lii_unsettled_state *all = &engine->locked.unsettled;
     int can_wait = LII_OS_HAS_THREADS && !engine->is_virtual && lii_clock_can_wait(engine->clock);
 
-    if (!can_wait || all->is_ending || lii_engine_has_run(engine))
+    if (!can_wait || all->is_ending || atomic_load(&engine->has_run))
         return;
     if (!all->has_repeater)
         all->has_repeater = lii_spawn(&all->repeater, repeater_main, engine) == 0;
@@ -270,7 +270,7 @@ static void run(lii_timer *timer)
     li_engine *engine = timer->user;
 
     settle_all(engine);
-    if (!lii_engine_has_run(engine))
+    if (!atomic_load(&engine->has_run))
         lii_engine_flush_queue(engine);
 }
 

@@ -164,7 +164,8 @@ const li_record_attribute *li_batch_header(const li_batch_record *record, const 
 /* ---- marks */
 
 /* Returns 0 if the record's mark was not `from`, or if the loan has ended. */
-static int change_mark(const batch_state *b, li_invocation *invocation, size_t index, lii_mark from, lii_mark to)
+static int change_mark(const batch_state *b, li_invocation *invocation, size_t index, lii_batch_mark from,
+                       lii_batch_mark to)
 {
     unsigned char expected = (unsigned char)from;
     lii_records_loan *loan;

@@ -46,13 +46,13 @@ typedef struct lii_records {
 } lii_records;
 
 /* What a loop has done with a record. The mapping makes the last two of the two before them (steps/marks.c). */
-typedef enum lii_mark {
+typedef enum lii_batch_mark {
     LII_MARKED_NOTHING, /* the result of the invocation decides */
     LII_MARKED_DONE,
     LII_MARKED_WITHHELD, /* it has not started */
     LII_MARKED_DELETED,
     LII_MARKED_RETURNED
-} lii_mark;
+} lii_batch_mark;
 
 /* The loan of a mapping. */
 typedef struct lii_records_loan {
@@ -65,7 +65,7 @@ typedef struct lii_records_loan {
     /* With LII_REPORT_LOAN, under the loan's lock: a record has failed with the loan's retry_after_ms. error is NULL if the
      * handler has not reached it. */
     void (*fail)(struct lii_records_loan *loan, size_t index, const char *error);
-    /* A lii_mark for each record, or NULL if they share the result of the invocation. The next four are set with it. */
+    /* A lii_batch_mark for each record, or NULL if they share the result of the invocation. The next four are set with it. */
     atomic_uchar *marks;
     const atomic_ullong *hidden_until_ms; /* when the first of the messages becomes visible again; NULL: never */
     const atomic_int *must_end;           /* the mapping no longer reads their source or partition */

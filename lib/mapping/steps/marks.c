@@ -44,7 +44,7 @@ size_t lii_marks_correct(lii_polled_batch *b, size_t at, size_t n)
     int has_gap = 0;
 
     for (size_t i = at; i < at + n; i++) {
-        lii_mark mark = lii_mark_of(b, i);
+        lii_batch_mark mark = lii_mark_of(b, i);
 
         if (mark != LII_MARKED_NOTHING)
             b->failed[i] = !lii_mark_is_done(mark);
@@ -60,7 +60,7 @@ size_t lii_marks_correct(lii_polled_batch *b, size_t at, size_t n)
 
 /* ---- while a batch runs */
 
-static int change_mark(lii_polled_batch *b, size_t i, lii_mark from, lii_mark to)
+static int change_mark(lii_polled_batch *b, size_t i, lii_batch_mark from, lii_batch_mark to)
 {
     unsigned char expected = (unsigned char)from;
 
@@ -68,10 +68,10 @@ static int change_mark(lii_polled_batch *b, size_t i, lii_mark from, lii_mark to
 }
 
 /* Deletes the finished messages, or returns the withheld ones. The changed mark keeps the handler from starting those. */
-static void settle_marked(lii_polled_batch *b, lii_mark mark)
+static void settle_marked(lii_polled_batch *b, lii_batch_mark mark)
 {
     const lii_partition *queue = lii_partition_of(b->slot.partition);
-    lii_mark settled = mark == LII_MARKED_DONE ? LII_MARKED_DELETED : LII_MARKED_RETURNED;
+    lii_batch_mark settled = mark == LII_MARKED_DONE ? LII_MARKED_DELETED : LII_MARKED_RETURNED;
     const li_item *items[SETTLED_AT_ONCE];
     size_t n = 0;
 

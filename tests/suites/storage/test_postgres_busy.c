@@ -46,7 +46,8 @@ START_TEST(test_a_send_beside_failed_jobs_is_not_refused_for_an_old_count)
 
     MUST(li_config_set(busy.jobs, "limits.queued_events", 10, &rig.err));
     send_job("charge", "{}", NULL, 0);
-    WAIT_WHILE(count_queued("charge") > 0) run_what_is_due();
+    WAIT_WHILE(count_queued("charge") > 0)
+        run_what_is_due();
     MUST(li_jobs_open(&worker, busy.part, busy.where, NULL, NULL, &rig.err));
     MUST(li_function_add(worker, "mail", note_run, NULL, &rig.err));
     MUST(li_engine_start(worker, 2, &rig.err));
