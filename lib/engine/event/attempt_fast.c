@@ -199,8 +199,11 @@ static int has_plain_tail(const lii_lane *lane, const li_lease *lease)
 /* Whether the handler has snoozed its event, chosen its retry or reported failed records, or was asked to stop. */
 static int may_run_again(const li_invocation *inv)
 {
-    return atomic_load_explicit(&inv->retry_after_ms, memory_order_relaxed) != LII_RETRY_BY_POLICY ||
-           atomic_load_explicit(&inv->was_told, memory_order_relaxed) || (inv->response && lii_answer_names_failed_records(inv));
+    if (atomic_load_explicit(&inv->retry_after_ms, memory_order_relaxed) != LII_RETRY_BY_POLICY)
+        return 1;
+    if (atomic_load_explicit(&inv->was_told, memory_order_relaxed) || atomic_load_explicit(&inv->has_failed_record, memory_order_relaxed))
+        return 1;
+    return inv->response && lii_answer_names_failed_records(inv);
 }
 
 /* 0: this one needs the general way from its start. */

@@ -63,6 +63,9 @@ void lii_attachment_set(li_invocation *invocation, lii_attachment *attachment);
 /* Moves the error document of li_invocation_fail to out, and returns 1; 0 without one. -1: the result stands, or out is NULL. */
 int lii_invocation_take_failure(li_invocation *invocation, lii_buf *out);
 
+/* A batch that is retried as a job has no mapping to tell, so its attempt fails, whatever the handler returns. */
+void lii_invocation_note_failed_record(li_invocation *invocation);
+
 /* Gives a batch its whole timeout again, between two records on the handler's thread. Returns 1 if the last record's success is in
  * doubt, because its handler was told of the timeout. It does nothing unless the attempt lasts until the handler returns. */
 int lii_invocation_restart_timeout(li_invocation *invocation);

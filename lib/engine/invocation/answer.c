@@ -148,15 +148,22 @@ static void plain_answer(li_invocation *inv)
     }
 }
 
+void lii_invocation_note_failed_record(li_invocation *inv)
+{
+    atomic_store(&inv->has_failed_record, 1);
+}
+
 int lii_answer_names_failed_records(const li_invocation *inv)
 {
     static const char member[] = "batchItemFailures";
     lii_json_value failures, first;
     size_t at = 0;
 
-    if (!inv->response || !inv->lane || !inv->engine->keeps_work)
+    if (!inv->lane || !inv->engine->keeps_work)
         return 0;
-    if (!lii_memmem(inv->response, inv->response_len, member, strlen(member)))
+    if (atomic_load(&inv->has_failed_record))
+        return 1;
+    if (!inv->response || !lii_memmem(inv->response, inv->response_len, member, strlen(member)))
         return 0;
     if (lii_json_check(inv->response, inv->response_len, LII_JSON_DEPTH, NULL) != 0)
         return 0;
@@ -171,7 +178,7 @@ static void success_answer(li_invocation *inv)
     uint64_t after_ms = inv->lane ? atomic_load(&inv->retry_after_ms) : LII_RETRY_BY_POLICY;
 
     if (after_ms == LII_RETRY_BY_POLICY && lii_answer_names_failed_records(inv))
-        own_document(inv, "RecordFailed", "the handler has reported batchItemFailures", 1);
+        own_document(inv, "RecordFailed", "the handler has reported failed records", 1);
     else if (after_ms == LII_RETRY_BY_POLICY || after_ms == LII_RETRY_SNOOZE)
         plain_answer(inv);
     else if (after_ms == LII_RETRY_NEVER)

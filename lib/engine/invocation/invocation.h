@@ -126,6 +126,7 @@ struct li_invocation {
     atomic_uint refs;            /* LII_REFS_OWN as long as the engine has it, and one for each retain */
     atomic_int is_cancelled;
     atomic_int was_told;         /* li_invocation_is_cancelled has returned 1 */
+    atomic_int has_failed_record; /* li_batch_fail was called */
     atomic_int has_answer;       /* LII_RESPONSE_* */
     int32_t exit_status;
     atomic_int guard;            /* response and log, against a time-out while the handler runs */
@@ -255,6 +256,7 @@ static inline void lii_invocation_prepare(li_invocation *inv, const char *payloa
     lii_invocation_move(inv, LII_INV_RUNNING);
     atomic_store_explicit(&inv->is_cancelled, 0, memory_order_relaxed);
     atomic_store_explicit(&inv->was_told, 0, memory_order_relaxed);
+    atomic_store_explicit(&inv->has_failed_record, 0, memory_order_relaxed);
     atomic_store_explicit(&inv->has_answer, LII_RESPONSE_NONE, memory_order_relaxed);
     inv->on_settled = NULL;
     inv->simulated_ns = 0;
@@ -390,7 +392,7 @@ li_status lii_tenant_check(uint32_t function_flags, li_slice tenant, li_error *e
 /* ---- answer.c: the documents that we write */
 
 void lii_answer_make(li_invocation *invocation);
-/* Whether a queued event's response has batchItemFailures, in an engine that keeps work. */
+/* Whether a queued event's handler has failed a record, or its response has batchItemFailures, in an engine that keeps work. */
 int lii_answer_names_failed_records(const li_invocation *invocation);
 void lii_error_document(lii_buf *out, const char *type, const char *message, const char *request_id);
 uint64_t lii_billed_ms(const li_invocation *invocation);

@@ -396,6 +396,7 @@ int32_t li_batch_fail(li_invocation *invocation, const li_batch_record *record, 
         fail_record(b, record, lii_slice(message, LI_Z));
     if (record && record->index < b->records.n)
         change_mark(b, invocation, record->index, LII_MARKED_WITHHELD, LII_MARKED_NOTHING);
+    lii_invocation_note_failed_record(invocation);
     note_in_timeline(invocation, record, lii_slice(message, LI_Z));
     tell_consumer(b, invocation, record, message && message[0] ? message : no_message);
     tell_mapping(invocation, batch_error_text(b), 1);

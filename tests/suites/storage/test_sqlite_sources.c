@@ -478,6 +478,29 @@ static li_mapping_info describe_mapping(void)
     return info;
 }
 
+static int32_t fail_first_and_succeed(li_invocation *invocation, void *environment, void *user)
+{
+    li_batch_fail(invocation, li_batch_next(invocation), "no such click");
+    return note_run(invocation, environment, user);
+}
+
+START_TEST(test_a_retried_batch_fails_again_if_its_handler_fails_a_record_and_returns_success)
+{
+    failed_jobs jobs;
+
+    restart_failing(one_attempt());
+    put_records(5);
+    await_runs(1);
+    run_a_while();
+    jobs = list_failed_jobs();
+    MUST(li_function_add(APP, "count", fail_first_and_succeed, NULL, &rig.err));
+    MUST(li_function_set_option(APP, "count", LI_OPTION_RETRIES, 0, NULL, &rig.err));
+    MUST(li_event_redrive(APP, &jobs.last, NULL, &rig.err));
+    await_runs(2);
+    ck_assert_int_eq(list_failed_jobs().n_records, 5);
+}
+END_TEST
+
 /* _i: the mapping has an on-failure destination. */
 START_TEST(test_a_batch_that_runs_out_of_retries_becomes_a_failed_job)
 {
@@ -608,6 +631,7 @@ Suite *suite_sqlite_sources(void)
     tcase_add_loop_test(tcase, test_a_job_queue_in_memory_spares_records_too, 0, N_KINDS);
     tcase_add_loop_test(tcase, test_a_full_stream_spares_what_a_disabled_mapping_needs, 0, N_KINDS);
     tcase_add_loop_test(tcase, test_a_batch_that_runs_out_of_retries_becomes_a_failed_job, 0, 2);
+    tcase_add_test(tcase, test_a_retried_batch_fails_again_if_its_handler_fails_a_record_and_returns_success);
     tcase_add_test(tcase, test_records_beyond_their_age_become_jobs_that_fit_an_event);
     tcase_add_test(tcase, test_a_record_that_is_too_large_for_an_event_becomes_a_failed_job);
     tcase_add_test(tcase, test_a_batch_waits_in_its_stream_while_failed_jobs_fill_the_queue);
