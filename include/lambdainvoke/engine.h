@@ -99,15 +99,18 @@ LI_API li_status li_engine_discard(li_engine *engine);
 LI_API void li_engine_abandon(li_engine *engine);
 
 /* Threaded mode: start n worker threads (1..1024). As many handlers run at once; one that waits for an invocation of its own gives
- * its place to another meanwhile. The engine's threads block all signals but SIGSEGV, SIGBUS, SIGFPE and SIGILL, so that your own
- * handler of these runs for a crash in a function. A process that a function starts there inherits that: call pthread_sigmask or
- * posix_spawnattr_setsigmask first, or SIGTERM does not end it.
+ * its place to another meanwhile. The workers have the signal mask of the calling thread, so a command behaves in a handler as it
+ * does in main. To take signals with sigwait or signalfd, block them before this call.
+ * While workers run, the library catches SIGPIPE if that has its default action, so a handler's write to a closed socket fails with EPIPE.
+ * The signal still ends a child process, and on Linux the process whose main thread raises it.
  * Errors: LI_E_INVALID engine is NULL, n is out of range, or the clock is virtual or cannot wait; LI_E_STATE it is started, stopping or closed;
  *         LI_E_NOMEM threads cannot be made: none is left; LI_E_NOTSUP on WebAssembly. Threads: any. Spec: REL-49. */
 LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err);
 
 /* Run a service until SIGTERM or SIGINT, and then do li_engine_shutdown. Call it at the end of main, and li_engine_free after it.
- * A second signal ends the grace period, unless it repeats the first within 100 ms. To stop itself, a program calls kill(getpid(), SIGTERM).
+ * A second signal ends the grace period, unless it repeats the first within 100 ms. If the process still runs 2 seconds later, that
+ * signal ends it. The exception is a program that has its own handler for the signal, once this function has returned.
+ * To stop itself, a program calls kill(getpid(), SIGTERM).
  * The program needs no signal mask, and may have threads of its own. The earlier signal actions are restored at the end.
  * system(3) ignores SIGINT in the whole process and then restores the action that it has found, so use popen or posix_spawn instead.
  * Each change of li_engine_check and li_engine_check_backends is logged as a warning. An engine without a logger gets li_logger_stderr(),

@@ -39,7 +39,9 @@ typedef struct li_logger {
     void *self;
 } li_logger;
 
-/* A logger that prints warnings, errors and the cause of each failed attempt to standard error. It is never freed. Threads: any. */
+/* A logger that prints warnings, errors and the cause of each failed attempt to standard error. It is never freed.
+ * It writes to descriptor 2 without stdio, raises no signal, and does not wait for the reader, except on Windows and WebAssembly.
+ * It drops the lines that a pipe, socket or terminal has no room for, and prints their number when there is room again. Threads: any. */
 LI_API const li_logger *li_logger_stderr(void);
 
 /* The logger of the engine's options, for executors and other libraries that report through it; may be NULL. Threads: any. */

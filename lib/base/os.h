@@ -107,8 +107,8 @@ int lii_os_cond_init(pthread_cond_t *condition);
 int lii_os_cond_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns);
 
 /* Start a thread that leaves every signal to the threads of the application, except for those that a crash of its own
- * code raises: it may call handlers and callbacks, and the application may have something to say when one crashes
- * (REL-49). Its stack has at least 8 MiB. Returns 0, or a positive number of errno.h. */
+ * code raises: it may call callbacks, and the application may have something to say when one crashes (REL-49). A worker
+ * then sets its own mask. The stack has at least 8 MiB. Returns 0, or a positive number of errno.h. */
 int lii_spawn(pthread_t *thread, void *(*main)(void *), void *argument);
 
 /* A number for the calling thread, and whether the thread with such a number has ended. Only Linux can tell that. */

@@ -4,6 +4,8 @@
 #endif
 #include "base/os.h"
 
+#include "base/os_streams.h"
+
 #ifndef LII_OS_WINDOWS
 
 #include <dirent.h>
@@ -34,6 +36,7 @@ static int result_of(int got)
 
 int lii_os_open(const char *path, int flags, unsigned mode)
 {
+    lii_os_streams_reserve();
     return result_of(open(path, flags, (mode_t)mode));
 }
 

@@ -7,6 +7,8 @@
 #endif
 #include "base/os_lockable.h"
 
+#include "base/os_streams.h"
+
 #ifdef LII_OS_LINUX
 
 #include <stdio.h>
@@ -168,18 +170,6 @@ int lii_os_lockable_test(lii_os_lockable *file, uint64_t at, uint64_t len)
 
 /* ---- opening */
 
-/* A database must not become standard output, or a stray printf would overwrite it. */
-static void fill_standard_descriptors(void)
-{
-    int fd;
-
-    do
-        fd = open("/dev/null", O_RDONLY);
-    while (fd >= 0 && fd <= STDERR_FILENO);
-    if (fd >= 0)
-        close(fd);
-}
-
 /* Each user who may write a database must be able to write the files beside it, whatever our umask is. */
 static void copy_permissions(int fd, const lii_os_lockable *like)
 {
@@ -210,7 +200,7 @@ static int open_new_locked(lii_os_lockable *file, const char *path, int flags, c
 {
     struct stat st = { 0 };
 
-    fill_standard_descriptors();
+    lii_os_streams_reserve();
     do
         file->fd = open(path, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
     while (file->fd < 0 && errno == EINTR);

@@ -2,6 +2,8 @@
  * connects to it. Windows and WebAssembly have none. */
 #include "base/os.h"
 
+#include "base/os_streams.h"
+
 #if defined LII_OS_LINUX || defined LII_OS_POSIX
 
 #include <poll.h>
@@ -170,6 +172,7 @@ int lii_os_listen(lii_os_listener *listener, const char *path, const char *file)
     struct stat owned;
     int result;
 
+    lii_os_streams_reserve();
     if (stat(file, &owned) != 0 || socketpair(AF_UNIX, TYPE, 0, listener->interrupt) != 0)
         return -errno;
     fcntl(listener->interrupt[0], F_SETFD, FD_CLOEXEC);
@@ -221,6 +224,7 @@ int lii_os_connect(const char *path, const char *file)
 
     if (stat(file, &owned) != 0)
         return -errno;
+    lii_os_streams_reserve();
     fd = prepare_socket(socket(AF_UNIX, TYPE, 0));
     if (fd < 0)
         return fd;

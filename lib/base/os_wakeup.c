@@ -3,6 +3,8 @@
  * nothing that poll() could wait for. */
 #include "base/os.h"
 
+#include "base/os_streams.h"
+
 #if defined LII_OS_LINUX
 
 #include <sys/epoll.h>
@@ -15,6 +17,7 @@ int lii_os_wakeup_open(lii_os_wakeup *wakeup)
     struct epoll_event readable = { EPOLLIN, { 0 } };
     int is_open, failed;
 
+    lii_os_streams_reserve();
     wakeup->fd = epoll_create1(EPOLL_CLOEXEC);
     wakeup->event = eventfd(1, EFD_CLOEXEC | EFD_NONBLOCK);
     wakeup->timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
@@ -126,6 +129,7 @@ int lii_os_wakeup_open(lii_os_wakeup *wakeup)
 {
     int ends[2], i, failed;
 
+    lii_os_streams_reserve();
     if (pipe(ends) != 0)
         return -errno;
     for (i = 0; i < 2; i++) {

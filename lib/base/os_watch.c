@@ -4,6 +4,8 @@
  * files are watched and not their folder, whose other files may be written all the time. */
 #include "base/os.h"
 
+#include "base/os_streams.h"
+
 #if defined LII_OS_LINUX
 
 #include <poll.h>
@@ -15,6 +17,7 @@ int lii_os_watch_open(lii_os_watch *watch)
 {
     int failed;
 
+    lii_os_streams_reserve();
     watch->fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
     if (watch->fd < 0)
         return -errno;

@@ -1,5 +1,6 @@
 /* engine.c - an engine is made from its backends, and ended with all it owns. */
 #include "base/lock.h"
+#include "base/os_streams.h"
 #include "engine/base/faults.h"
 #include "engine/base/history.h"
 #include "engine/base/journal.h"
@@ -411,6 +412,7 @@ li_status lii_engine_new(li_engine **out, const li_engine_options *options, cons
         lii_backends_free(&o);
         return status != LI_OK ? status : lii_no_memory(err, "an engine");
     }
+    lii_os_streams_reserve();
     engine->serial = lii_serial_next();
     lii_fault_gate(engine, &allocator);
     engine->logger = o.logger;

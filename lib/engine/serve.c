@@ -2,13 +2,11 @@
  * signal arrives (base/os_signal.h), and then shuts the engine down (shutdown.c). */
 #include "base/log.h"
 #include "base/os_signal.h"
+#include "base/os_streams.h"
 #include "engine/stop.h"
 #include "engine/unstored.h"
 
-enum {
-    HEALTH_EVERY_MS = 1000,
-    REPEAT_WITHIN_MS = 100 /* timeout(1) sends its signal twice, to its child and to the process group */
-};
+enum { HEALTH_EVERY_MS = 1000 };
 
 static void read_health(li_engine *engine, li_error *health)
 {
@@ -39,12 +37,13 @@ static void log_health(li_engine *engine, const li_error *health)
         lii_log(engine->logger, LI_LOG_WARN, "health: failing: %s", health->text);
 }
 
-static void watch_health_until_signal(li_engine *engine, lii_os_signal *first)
+static void watch_health_until_signal(li_engine *engine)
 {
     li_error before = LI_ERROR_INIT;
     li_error now;
 
-    while (!lii_os_signals_wait(HEALTH_EVERY_MS, first)) {
+    while (!lii_os_signals_wait(HEALTH_EVERY_MS)) {
+        lii_os_stderr_report_dropped();
         read_health(engine, &now);
         if (!is_same_health(&before, &now))
             log_health(engine, &now);
@@ -52,14 +51,10 @@ static void watch_health_until_signal(li_engine *engine, lii_os_signal *first)
     }
 }
 
-static int has_second_signal(void *first_signal)
+static int has_second_signal(void *unused)
 {
-    const lii_os_signal *first = first_signal;
-    lii_os_signal next;
-
-    if (!lii_os_signals_wait(0, &next))
-        return 0;
-    return next.number != first->number || next.at_ns > first->at_ns + REPEAT_WITHIN_MS * LI_MS_NS;
+    (void)unused;
+    return lii_os_signals_have_second();
 }
 
 static li_status catch_stop_signals(li_error *err)
@@ -73,19 +68,9 @@ static li_status catch_stop_signals(li_error *err)
                          "another thread is in li_engine_serve; for a second engine, call li_engine_start before that "
                          "call, and li_engine_shutdown after it");
     if (failed)
-        return lii_error(err, LI_E_IO, LI_DETAIL_NONE, NULL, "cannot create the pipe for signals: %s",
+        return lii_error(err, LI_E_IO, LI_DETAIL_NONE, NULL, "cannot create the pipe or the thread for signals: %s",
                          strerror(-failed));
     return LI_OK;
-}
-
-/* The repetition must not meet the default action, which would end the process before li_engine_free. */
-static void await_repeated_signal(const lii_os_signal *first)
-{
-    uint64_t end_ns = first->at_ns + REPEAT_WITHIN_MS * LI_MS_NS;
-    lii_os_signal next;
-
-    for (uint64_t now_ns = lii_os_now_ns(); now_ns < end_ns; now_ns = lii_os_now_ns())
-        lii_os_signals_wait((int)((end_ns - now_ns) / LI_MS_NS) + 1, &next);
 }
 
 /* The logger is set first, so that it gets the warnings of the start. */
@@ -108,7 +93,6 @@ static li_status start_service(li_engine *engine, uint32_t n_workers, li_error *
 li_status li_engine_serve(li_engine *engine, uint32_t n_workers, uint64_t grace_ms, li_error *err)
 {
     li_status status;
-    lii_os_signal first;
 
     if (!engine)
         return lii_is_null(err, "engine");
@@ -123,10 +107,10 @@ li_status li_engine_serve(li_engine *engine, uint32_t n_workers, uint64_t grace_
         return status;
     status = start_service(engine, n_workers, err);
     if (status == LI_OK) {
-        watch_health_until_signal(engine, &first);
-        status = lii_shutdown(engine, grace_ms, has_second_signal, &first, err);
+        watch_health_until_signal(engine);
+        status = lii_shutdown(engine, grace_ms, has_second_signal, NULL, err);
         lii_unstored_report(engine); /* a further signal may end the process before li_engine_free */
-        await_repeated_signal(&first);
+        lii_os_stderr_report_dropped();
     }
     lii_os_signals_release();
     return status;

@@ -13,6 +13,7 @@
 
 #include "base/error.h"
 #include "base/io.h"
+#include "base/os_streams.h"
 #include "base/random.h"
 #include "executor/process.h"
 
@@ -34,6 +35,7 @@ static li_status open_descriptors(li_processes *all, li_error *err)
     if (trial < 0)
         return no_descriptor(err);
     close(trial);
+    lii_os_streams_reserve();
     all->epoll = epoll_create1(EPOLL_CLOEXEC);
     all->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (all->epoll < 0 || all->wake < 0 || epoll_ctl(all->epoll, EPOLL_CTL_ADD, all->wake, &wake) != 0)

@@ -7,6 +7,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "base/os_streams.h"
 #include "server/server.h"
 
 static int print_address(FILE *file, const server_options *o)
@@ -36,6 +37,7 @@ static int take_signals(void)
 {
     sigset_t set;
 
+    lii_os_streams_reserve();
     signal(SIGPIPE, SIG_IGN);
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);

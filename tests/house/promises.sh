@@ -8,8 +8,8 @@ bad=$(grep -rnE '/(home|root|work)/|shared/(spec|accept|data|DESIGN|STYLE)' --in
 # a logger that the application has chosen, a consumer, the test kit or lii_loss_report.
 objects=$(find lib -name '*.c' | grep -vE '^lib/(executor|api|template|storage|connector|server|cli)/|/os_stderr' | sed 's|c$|o|')
 called=$(cd "$BUILD/obj" && nm -A --undefined-only $objects) || exit 1
-# A child of fork passes a signal that it has received on to its earlier action.
-called=$(printf '%s\n' "$called" | grep -v 'os_signal.o:.* raise$')
+# A signal that the library has caught may be passed on to its earlier action, and a second SIGTERM or SIGINT ends the process.
+called=$(printf '%s\n' "$called" | grep -vE 'os_signal.o:.* (raise|_exit)$|os_handler_signals.o:.* raise$')
 bad=$(printf '%s\n' "$called" | awk '{ print $NF }' | sort -u |
     grep -xE 'abort|exit|_exit|_Exit|quick_exit|raise|kill|puts|putchar|printf|vprintf|fprintf|vfprintf|perror|fputs|fwrite|stdout|stderr|__assert_fail|__printf_chk|__fprintf_chk')
 [ -z "$bad" ] || { echo "the library calls: $bad"; exit 1; }

@@ -6,6 +6,7 @@
 
 #include <stdatomic.h>
 
+#include "base/os_signal.h"
 #include "engine/base/thread.h"
 #include "engine/extend.h"
 
@@ -84,6 +85,7 @@ typedef struct lii_workers_state {
     uint32_t turn;       /* of jobs and timers */
     lii_thread *threads; /* allocated by li_engine_start */
     size_t n_threads;
+    lii_os_mask mask; /* of the thread that has started them */
 } lii_workers_state;
 
 #endif

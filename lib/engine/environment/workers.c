@@ -1,7 +1,8 @@
 /* workers.c - the threads of a started engine. Workers run timers and synchronous invocations. A separate thread watches deadlines,
  * so that a timeout is reported even if every worker is blocked in a handler. For the same reason, spare threads run the timers
  * that call no handler (extend/timer.h). */
-#include "base/os.h"
+#include "base/os_signal.h"
+#include "base/os_streams.h"
 #include "engine/base/journal.h"
 #include "engine/base/timers.h"
 #include "engine/environment/environment.h"
@@ -94,6 +95,7 @@ int lii_worker_is_alone_locked(li_engine *engine, uint64_t now_ns)
 
 _Thread_local lii_thread *lii_self LII_FAST_TLS;
 
+/* Only workers run handlers, so the other threads keep the mask of lii_spawn. */
 static void *worker_main(void *argument)
 {
     lii_thread *self = argument;
@@ -102,6 +104,7 @@ static void *worker_main(void *argument)
 
     lii_self = self;
     pthread_mutex_lock(&engine->lock);
+    lii_os_mask_set(&engine->locked.workers.mask);
     for (;;) {
         if (has_surplus_locked(engine))
             break;
@@ -322,7 +325,8 @@ int lii_workers_end_locked(li_engine *engine, uint64_t deadline_ns)
     join_ended_locked(engine);
     if (threads_locked(engine, LII_THREAD_ALIVE) > 0)
         return 0;
-    atomic_store(&engine->is_threaded, 0);
+    if (atomic_exchange(&engine->is_threaded, 0))
+        lii_os_sigpipe_release();
     pthread_cond_broadcast(&engine->changed);
     return 1;
 }
@@ -379,6 +383,9 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
         return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "cannot create the queue thread");
     }
     engine->locked.workers.n_wanted = n_workers;
+    lii_os_mask_get(&engine->locked.workers.mask);
+    lii_os_sigpipe_hold();
+    lii_os_streams_reserve(); /* a daemon may have closed them since li_engine_new */
     lii_note_run(engine);
     atomic_store(&engine->is_threaded, 1);
     if (spawn_locked(engine, keeper_main, NULL) != 0)

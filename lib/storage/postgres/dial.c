@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/os_streams.h"
 #include "storage/postgres/postgres.h"
 
 enum { DIAL_LOOK_MS = 50, DIAL_NEAR_END_MS = 3000 };
@@ -63,6 +64,7 @@ PGconn *lii_pg_dial(lii_pg *q, const char *const *names, const char *const *valu
     uint64_t began_ms = lii_pg_clock_ms();
     PGconn *conn;
 
+    lii_os_streams_reserve();
     if (!q->dialing.has_one_address && !lii_pg_ends_within(q, DIAL_NEAR_END_MS))
         return PQconnectdbParams(names, values, 1);
     conn = PQconnectStartParams(names, values, 1);

@@ -472,8 +472,11 @@ START_TEST(test_a_repeated_signal_is_caught_even_if_the_shutdown_is_faster)
 }
 END_TEST
 
+/* The event shows ThreadSanitizer that the streams are used after the library has filled them. */
 static void print_and_terminate(void)
 {
+    send_events("work", 1);
+    WAIT_UNTIL(n_done == 1);
     static const char line[] = "a line that is longer than a signal in the pipe\n";
 
     ck_assert_int_eq(write(STDOUT_FILENO, line, sizeof line), -1);

@@ -522,34 +522,6 @@ START_TEST(test_rel_65_a_stop_while_busy_keeps_what_waits_for_the_next_start)
 }
 END_TEST
 
-static int32_t look_at_signals(li_invocation *invocation, void *environment, void *user)
-{
-    sigset_t now;
-
-    (void)environment;
-    (void)invocation;
-    pthread_sigmask(SIG_BLOCK, NULL, &now);
-    *(int *)user = sigismember(&now, SIGTERM) == 1 && sigismember(&now, SIGINT) == 1 && sigismember(&now, SIGUSR1) == 1 &&
-                   !sigismember(&now, SIGSEGV) && !sigismember(&now, SIGBUS) && !sigismember(&now, SIGFPE) &&
-                   !sigismember(&now, SIGILL);
-    return LI_DONE;
-}
-
-START_TEST(test_rel_49_workers_block_signals_but_of_crashes_and_the_callers_mask_stays)
-{
-    int blocked = -1;
-    sigset_t before, after;
-
-    pthread_sigmask(SIG_BLOCK, NULL, &before);
-    add_worker("signals", look_at_signals, &blocked, 5000);
-    start(1);
-    pthread_sigmask(SIG_BLOCK, NULL, &after);
-    ck_assert_int_eq(sigismember(&after, SIGTERM), sigismember(&before, SIGTERM));
-    ck_assert_int_eq(li_invoke(engine, "signals", LI_Z, "{}", 2, NULL, NULL, NULL), LI_OK);
-    ck_assert_int_eq(blocked, 1);
-}
-END_TEST
-
 static long page_size;
 static char *closed_page;
 static volatile sig_atomic_t n_faults;
@@ -936,7 +908,6 @@ Suite *suite_threads(void)
     tcase_add_test(t, test_rel_65_stop_reports_what_still_runs_at_its_deadline);
     tcase_add_test(t, test_rel_65_stop_before_start_start_twice_and_stop_twice_are_defined);
     tcase_add_test(t, test_rel_65_a_stop_while_busy_keeps_what_waits_for_the_next_start);
-    tcase_add_test(t, test_rel_49_workers_block_signals_but_of_crashes_and_the_callers_mask_stays);
     tcase_add_test(t, test_rel_49_an_applications_own_handler_runs_for_a_crash_on_a_worker);
     tcase_add_test(t, test_rel_1_a_million_events_on_two_workers_each_end_once);
     tcase_add_test(t, test_rel_50_eight_threads_invoke_one_engine);
