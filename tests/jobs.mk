@@ -53,10 +53,10 @@ GROUP_all := $(GROUP_packages) $(GUIDE_JOBS) $(GROUP_servers) $(GROUP_integratio
 # The quick suites, the programs and the suites of PostgreSQL and Kafka again, under AddressSanitizer and UBSan. As jobs of this make, they can
 # share a pool with the others.
 SANITIZED_JOBS := $(addprefix sanitized/,$(filter suite/% program/%,$(GROUP_quick)) $(filter suite/postgres% suite/kafka%,$(GROUP_servers)))
-# The core's suites that use threads, under ThreadSanitizer. The suite schema needs librdkafka, in whose threads that sanitizer crashes.
+# The core's suites that use threads, and examples/isolated, under ThreadSanitizer. The suite schema needs librdkafka, in whose threads that sanitizer crashes.
 CORE_SUITE_SRC := $(filter-out $(patsubst %,tests/suites/%/%,api connector server storage template) %/test_schema.c,$(TEST_SRC))
 THREADED_SRC := $(shell grep -lE 'pthread_|li_engine_start|li_process|threaded_cases' $(CORE_SUITE_SRC) </dev/null)
-TSAN_JOBS := $(patsubst test_%.c,tsan/suite/%,$(notdir $(THREADED_SRC)))
+TSAN_JOBS := $(patsubst test_%.c,tsan/suite/%,$(notdir $(THREADED_SRC))) tsan/integration/example_isolated
 
 # Scripts and suites get these variables.
 RUN = @BUILD='$(O)' VENV='$(VENV)' GODIR='$(GODIR)' SAN='$(SAN)' CC='$(CC)' CXX='$(CXX)' CFLAGS='$(CFLAGS)' MAKE='$(MAKE_COMMAND)' \
@@ -106,7 +106,7 @@ $(addprefix job/,$(filter sanitized/suite/%,$(SANITIZED_JOBS))): job/sanitized/s
 $(addprefix job/,$(filter sanitized/program/%,$(SANITIZED_JOBS))): job/sanitized/program/%: sanitized-programs
 	$(RUN) $(O)/tests/$*
 
-# These suites use only two of the optional libraries, so the others and the server are not built with ThreadSanitizer.
+# These suites use only two of the optional libraries, so the server and most others are not built with ThreadSanitizer.
 THREADED_PARTS := $(filter api sqlite,$(PARTS_MADE))
 $(O)/tests/check-threaded: $(call objects,tests/main.c $(WRAPPER_SRC) $(THREADED_SRC)) $(O)/tests/support.a $(THREADED_PARTS:%=$(O)/liblambdainvoke-%.a) $(CORE_A)
 	$(call say,LD,$@)
@@ -114,13 +114,16 @@ $(O)/tests/check-threaded: $(call objects,tests/main.c $(WRAPPER_SRC) $(THREADED
 
 .PHONY: tsan-program
 tsan-program:
-	+@$(MAKE) --no-print-directory SAN=thread CFLAGS='-O0 -g1' $(BUILD)/san-thread/tests/check-threaded
+	+@$(MAKE) --no-print-directory SAN=thread CFLAGS='-O0 -g1' $(BUILD)/san-thread/tests/check-threaded \
+	    $(addprefix $(BUILD)/san-thread/examples/,$(filter isolated,$(EXAMPLES_MADE)))
 # Some tests take half a minute of processor time under this sanitizer.
 job/tsan/%: export CK_TIMEOUT_MULTIPLIER ?= 9
 job/tsan/%: private SAN := thread
 job/tsan/%: private O := $(BUILD)/san-thread
-$(addprefix job/,$(TSAN_JOBS)): job/tsan/suite/%: tsan-program
+$(addprefix job/,$(filter tsan/suite/%,$(TSAN_JOBS))): job/tsan/suite/%: tsan-program
 	$(RUN) $(O)/tests/check-threaded $*
+job/tsan/integration/example_isolated: tsan-program
+	$(RUN) sh $(call script_of,integration/example_isolated)
 
 # Each package is built once, for all jobs that use it. Two jobs write the pkg-config files for a prefix of their own.
 $(addprefix job/,$(GROUP_packages)): $(if $(SAN),,$(BUILD)/lambdainvoke-single-$(VERSION).tar.gz)
