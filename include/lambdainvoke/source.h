@@ -148,6 +148,8 @@ typedef struct li_source_backlog {
     const char *position;  /* the committed one, with LI_SOURCE_OWN_POSITION; valid until the next call of the source. NULL: unknown */
     int64_t n_records;     /* of a stream: those after the last fetched one. Of a queue: all that are due and not deleted. -1: unknown */
     int64_t age_ms;        /* of the oldest of these records; -1: unknown */
+    int32_t has_dead_letters; /* 1: the queue moves a message that keeps failing to a dead-letter queue, so a few of those are no stall */
+    int32_t reserved;
 } li_source_backlog;
 
 /* A piece of an event being written: append bytes; LI_E_NOMEM or LI_E_TOO_LARGE. */

@@ -22,6 +22,7 @@
 #include "engine/extend/settings.h"
 #include "engine/extend/timer.h"
 #include "engine/extend/turns.h"
+#include "engine/extend/waits.h"
 
 li_status lii_engine_check_fork(const li_engine *engine, li_error *err); /* LI_E_FORKED in a child; before any lock */
 const li_allocator *lii_engine_allocator(const li_engine *engine);

@@ -53,11 +53,14 @@ typedef struct lii_failure_record {
 
 enum { LII_ERROR_SHOWN = 304, LII_POSITION_SHOWN = 256 };
 
+enum { LII_FEW_BAD_RECORDS = 4 }; /* so many dead letters are no sign of a broken handler */
+
 /* The failures of a slot since it last finished a record. Those of a queue are all in its first slot. */
 typedef struct lii_blockage {
     uint64_t since_ms; /* 0: there are none */
     uint64_t last_ms;
     uint32_t attempts;
+    int32_t is_refused; /* the last time, the function was not invoked */
     int32_t is_overrun; /* it waits for a handler that has timed out */
     int32_t is_stuck;   /* a consumer's record has no attempts left, and no destination takes it */
     char error[LII_ERROR_SHOWN];
@@ -84,10 +87,11 @@ typedef struct lii_figures {
     int64_t age_ms;
     uint32_t attempts;
     int16_t is_stalled;
-    int16_t is_stuck;   /* as in lii_blockage */
-    int16_t fails_all;  /* the mapping keeps giving up on records, and none succeeds */
-    int16_t is_blocked; /* by a failure, or by a handler that has not returned */
-    int16_t is_shown;   /* the partition is being read */
+    int16_t is_stuck;         /* as in lii_blockage */
+    int16_t fails_all;        /* the mapping keeps giving up on records, and none succeeds */
+    int16_t is_blocked;       /* by a failure, or by a handler that has not returned */
+    int16_t has_dead_letters; /* as in li_source_backlog */
+    int16_t is_shown;         /* the partition is being read */
     char position[LII_POSITION_SHOWN];
     char error[LII_ERROR_SHOWN];
     char tried[64]; /* as in lii_held, or empty */
@@ -171,14 +175,17 @@ typedef struct lii_partition {
     int32_t is_astray;  /* fetched records were lost, so it must be started again after the last one that it has */
     int32_t is_revoked; /* registry lock: until revoked_ms; the next turn tells the plan */
     uint64_t revoked_ms;
-    uint32_t failures;   /* of a queue: consecutive batches with failed messages */
-    lii_buf state;       /* of the open tumbling window: a JSON object, or empty for {} */
-    uint64_t work_ms;    /* when it last finished a record, or fetched some while it had none */
-    uint64_t snoozed_ms; /* when the longest snooze of its records ends */
-    uint64_t marking_ms; /* a consumer marks its records until then; 0: none has run yet */
-    uint64_t lag_ms;     /* since when each update has found records that it should fetch; 0: the last one did not */
-    char position[LII_POSITION_SHOWN]; /* the start of its last checkpoint */
-    lii_figures figures;               /* registry lock */
+    uint32_t failures;     /* of a queue: consecutive batches with failed messages */
+    lii_buf state;         /* of the open tumbling window: a JSON object, or empty for {} */
+    uint64_t work_ms;      /* when it last finished a record, or fetched some while it had none */
+    uint64_t snoozed_ms;   /* when the longest snooze of its records ends */
+    uint64_t marking_ms;   /* a consumer marks its records until then; 0: none has run yet */
+    uint64_t lag_ms;       /* since when each update has found records that it should fetch; 0: the last one did not */
+    uint64_t explained_ms; /* when the engine last had an explanation for the wait of its records */
+    uint64_t failing[LII_FEW_BAD_RECORDS]; /* of a queue: hashes of the IDs of the messages in its blockage */
+    size_t n_failing;                      /* it stops counting at one more than fit */
+    char position[LII_POSITION_SHOWN];     /* the start of its last checkpoint */
+    lii_figures figures;                   /* registry lock */
 } lii_partition;
 
 /* How a poller runs its records: in batches by Lambda's rules (batches.c), or singly for li_consume (consumer/mode.c). */

@@ -134,6 +134,40 @@ START_TEST(test_a_hold_returns_the_receives_of_an_unfinished_batch)
 }
 END_TEST
 
+static atomic_int n_refusals;
+
+static int32_t refuse_batch(li_invocation *invocation, void *environment, void *user)
+{
+    (void)invocation;
+    (void)environment;
+    (void)user;
+    n_refusals++;
+    return LI_FAILED;
+}
+
+START_TEST(test_a_queue_whose_failed_message_has_gone_is_not_stalled)
+{
+    li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
+    li_function_spec function = LI_FUNCTION_SPEC_INIT;
+
+    restart();
+    options.name = li_z("orders");
+    options.visibility_timeout_ms = 1000;
+    function.name = li_z("ship");
+    function.handler = refuse_batch;
+    function.timeout_ms = 1000;
+    MUST(li_config_set(APP, "mapping.stall_ms", 500, &rig.err));
+    MUST(li_local_queue_add_with(APP, &options, &rig.err));
+    MUST(li_function_register(APP, &function, NULL, &rig.err));
+    MUST(li_function_on_queue(APP, "ship", "orders", NULL, &rig.err));
+    MUST(li_message_send(APP, "orders", "7", &rig.err));
+    while (n_refusals < 2 || li_engine_check_backends(APP, &rig.err) == LI_OK)
+        run_what_is_due();
+    MUST(li_local_queue_clear(queue_named("orders")));
+    MUST(li_engine_check_backends(APP, &rig.err));
+}
+END_TEST
+
 START_TEST(test_a_fifo_queue_without_dead_letters_deletes_nothing)
 {
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
@@ -209,6 +243,7 @@ static void add_kept_queue_cases(TCase *tcase)
     tcase_add_loop_test(tcase, test_a_message_that_is_reported_as_failed_stays, 0, N_MAPPING_CALLS);
     tcase_add_loop_test(tcase, test_the_messages_of_a_held_function_wait, 0, N_HOLDS);
     tcase_add_loop_test(tcase, test_a_hold_returns_the_receives_of_an_unfinished_batch, 0, N_HOLDS);
+    tcase_add_test(tcase, test_a_queue_whose_failed_message_has_gone_is_not_stalled);
     tcase_add_test(tcase, test_a_fifo_queue_without_dead_letters_deletes_nothing);
     tcase_add_loop_test(tcase, test_dead_letters_that_fill_half_of_their_queue_are_unhealthy, 0, N_DEAD_LETTER_SOURCES);
 }

@@ -84,6 +84,7 @@ typedef struct lii_looks_state {
     uint64_t last_ns;
     uint64_t started_ns; /* the last look that has found a start */
     uint64_t before_start_ns; /* the look before that one */
+    uint64_t busy_ns;         /* the last look at which handlers inside their timeouts held all workers */
 } lii_looks_state;
 
 /* The member locked.outbox. */

@@ -35,6 +35,12 @@ static inline int lii_timers_is_stepping_locked(const li_engine *engine)
     return engine->locked.timers.stepping > 0;
 }
 
+/* LI_NEVER: it is not set. */
+static inline uint64_t lii_timer_due_locked(const li_engine *engine, const lii_timer *timer)
+{
+    return timer->node.place == 0 ? LI_NEVER : engine->locked.timers.heap.entries[timer->node.place - 1].due;
+}
+
 /* Walks over the timers that are set, in no order. Returns NULL after the last. */
 static inline lii_timer *lii_timers_next_locked(li_engine *engine, size_t *at)
 {

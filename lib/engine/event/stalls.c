@@ -1,6 +1,6 @@
 /* stalls.c - the health rule for events: a lane is stalled if it has a due event, and none has started for 45 seconds.
  * The same holds for the rows of an outbox (feeder.c). The timekeeper and the steps look about once a second, and so
- * does each li_engine_check_backends.
+ * does each li_engine_check_backends. Mappings have their own time limits, but ask this file what explains a wait.
  *
  * A wait counts unless the program has asked for it, or jobs inside their timeouts cause it. The other causes below only
  * supply the words, so a cause that nobody has foreseen fails the check too. */
@@ -67,15 +67,15 @@ static const char *slot_cause_locked(stall_look *look, const li_function *functi
 
 /* The engine does not know how many callers there are. Another function's job may hold ours if callers ask for any
  * function, or if no other job has started during this wait. */
-static const char *caller_cause_locked(const stall_look *look, const lii_lane *lane)
+static const char *caller_cause_locked(const stall_look *look, li_function *function, uint64_t since_ns)
 {
     li_engine *engine = look->engine;
-    int has_other_started = engine->locked.looks.before_start_ns >= lane->stall.since_ns;
+    int has_other_started = engine->locked.looks.before_start_ns >= since_ns;
     int may_share_callers = atomic_load(&engine->has_asked_for_any) || !has_other_started;
 
-    if (lii_has_invocations_locked(lane->function) || (may_share_callers && atomic_load(&engine->external) > 0))
+    if (lii_has_invocations_locked(function) || (may_share_callers && atomic_load(&engine->external) > 0))
         return EXPLAINED;
-    return has_overrun_slot_locked(lane->function) ? OVERRUN : "no caller asks for them in poll mode";
+    return has_overrun_slot_locked(function) ? OVERRUN : "no caller asks for them in poll mode";
 }
 
 /* Nothing watches the timeout of a handler inside a step, so the longest of all timeouts stands in for it. */
@@ -113,6 +113,11 @@ static const char *thread_cause_locked(const stall_look *look)
     return "the workers are blocked outside a handler, such as in the logger or another callback";
 }
 
+static int is_overdue(const stall_look *look, uint64_t due_ns)
+{
+    return due_ns < look->now_ns && look->now_ns - due_ns >= LI_SECOND_NS;
+}
+
 static int is_rate_limited_locked(const stall_look *look, const li_function *function)
 {
     uint64_t allowed_ns;
@@ -128,8 +133,7 @@ static const char *lane_cause_locked(stall_look *look, lii_lane *lane)
     li_function *function = lane->function;
     const lii_code *code = lii_code_locked(function, lane->qualifier);
     int is_shared = (engine->queue_ops.caps & LI_QUEUE_SHARED) != 0;
-    uint64_t armed_ns = atomic_load(&lane->armed_ns);
-    int lacks_turn = armed_ns < look->now_ns && look->now_ns - armed_ns >= LI_SECOND_NS;
+    int lacks_turn = is_overdue(look, atomic_load(&lane->armed_ns));
 
     if (function->locked.is_paused)
         return EXPLAINED;
@@ -148,7 +152,7 @@ static const char *lane_cause_locked(stall_look *look, lii_lane *lane)
     if (lane->n_suspects > 0 && engine->locked.suspects.is_running)
         return "events that were interrupted twice run one at a time; a kill now would fail the running one";
     if (lii_code_is_pulled(engine, code))
-        return caller_cause_locked(look, lane);
+        return caller_cause_locked(look, function, lane->stall.since_ns);
     if (lacks_turn || lane->n_suspects > 0)
         return thread_cause_locked(look);
     return "the queue does not hand them out; see the log";
@@ -273,6 +277,8 @@ static void begin_look_locked(stall_look *look)
         engine->locked.looks.started_ns = look->now_ns;
     }
     engine->locked.looks.last_ns = look->now_ns;
+    if (atomic_load(&engine->is_threaded) && thread_cause_locked(look) == EXPLAINED)
+        engine->locked.looks.busy_ns = look->now_ns;
 }
 
 LII_COLD li_status lii_stalls_check(li_engine *engine, li_error *err)
@@ -294,4 +300,49 @@ LII_COLD li_status lii_stalls_check(li_engine *engine, li_error *err)
     if (look.first.status != LI_OK)
         lii_error_copy(err, &look.first);
     return look.first.status;
+}
+
+/* ---- the waits of mappings */
+
+/* A refusal that the concurrency limit has not caused has no explanation. */
+static int is_limit_explained_locked(stall_look *look, const li_function *function)
+{
+    int is_at_limit = lii_credits_used_locked(function) >= lii_credit_limit_locked(function);
+
+    return is_at_limit && slot_cause_locked(look, function) == EXPLAINED;
+}
+
+/* A mapping may not have been asked while the workers were busy, so the timekeeper's last look counts too. */
+static uint64_t explained_ns_locked(stall_look *look, li_function *function, const lii_wait *wait)
+{
+    li_engine *engine = look->engine;
+    uint64_t since_ns = lii_engine_ns_of_ms(engine, wait->since_ms);
+    int lacks_turn = is_overdue(look, lii_timer_due_locked(engine, wait->turn));
+
+    if (lii_has_too_many_stuck_locked(function))
+        return 0;
+    if (wait->lacks_slot && is_limit_explained_locked(look, function))
+        return look->now_ns;
+    if (wait->lacks_caller)
+        return caller_cause_locked(look, function, since_ns) == EXPLAINED ? look->now_ns : 0;
+    if (engine->is_virtual || !(wait->has_invocations || lacks_turn))
+        return 0;
+    look->has_running_handler = lii_watch_first_due(engine, look->now_ns) != LI_NEVER;
+    return thread_cause_locked(look) == EXPLAINED ? look->now_ns : engine->locked.looks.busy_ns;
+}
+
+LII_COLD uint64_t lii_wait_explained_ms(li_engine *engine, const lii_wait *wait)
+{
+    const li_slice no_qualifier = { NULL, 0 };
+    stall_look look = { .engine = engine, .has_overrun_pool = -1 };
+    lii_target_ref target;
+    uint64_t explained_ns;
+
+    if (lii_function_find(engine, wait->function, LI_Z, no_qualifier, &target, NULL) != LI_OK)
+        return 0;
+    pthread_mutex_lock(&engine->lock);
+    look.now_ns = lii_now_ns(engine);
+    explained_ns = explained_ns_locked(&look, target.function, wait);
+    pthread_mutex_unlock(&engine->lock);
+    return explained_ns == 0 ? 0 : lii_ms_of_ns(engine, explained_ns);
 }

@@ -168,6 +168,21 @@ static void local_backlog(void *self, const li_source_lane *lane, li_source_back
 
     report_expired(s, lane);
     lii_local_queue_backlog(s->queue, &backlog->n_records, &backlog->age_ms);
+    backlog->has_dead_letters = lii_local_queue_dead_letters(s->queue) != NULL;
+}
+
+static void note_any_message(void *has_any, const li_local_message *message)
+{
+    (void)message;
+    *(int *)has_any = 1;
+}
+
+int lii_source_local_is_empty(const li_source *source)
+{
+    const local_source *s = source->self;
+    int has_any = 0;
+
+    return li_local_queue_peek_each(s->queue, 1, note_any_message, &has_any) == LI_OK && !has_any;
 }
 
 static li_status local_fetch_items(void *self, const li_source_lane *lane, uint64_t wait_ms, li_fetch *fetch)

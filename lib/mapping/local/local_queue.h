@@ -13,6 +13,9 @@
 li_status lii_source_local_new(const li_allocator *allocator, li_local_queue *queue, const char *sender_id,
                                li_source *source);
 
+/* Whether its queue has no message at all. It may ask a database, and returns 0 if that fails. */
+int lii_source_local_is_empty(const li_source *source);
+
 extern const lii_consumer_ops lii_source_local_consumer_ops;
 
 /* lii_local_queue_uncount in two steps, because it waits for the store: list the items under any lock, and pass the list on without one. */

@@ -1,11 +1,16 @@
 /* figures.c - works out where each partition of a mapping is, what blocks it, and whether it has stalled. The other steps note
  * their results here. progress.c updates the figures when somebody asks, unless a turn is running, so each turn also keeps
- * them reasonably fresh. */
+ * them reasonably fresh.
+ *
+ * A wait does not count while the engine explains it, by the rule for jobs (engine/extend/waits.h). */
 #include "mapping/poller.h"
 
 #include <stdio.h>
 
-enum { FRESH_MS = 250, FEW_BAD_RECORDS = 4 };
+#include "base/hash.h"
+#include "mapping/local/local_queue.h"
+
+enum { FRESH_MS = 250 };
 
 static uint64_t later_of(uint64_t one_ms, uint64_t other_ms)
 {
@@ -49,6 +54,30 @@ static void note_failure(lii_blockage *blockage, const char *error, uint64_t now
     snprintf(blockage->error, sizeof blockage->error, "%s", error);
 }
 
+static void note_failing_message(lii_partition *queue, const li_item *item)
+{
+    uint64_t hash = lii_hash(item->identifier.ptr, item->identifier.len);
+
+    for (size_t i = 0; i < queue->n_failing; i++)
+        if (queue->failing[i] == hash)
+            return;
+    if (queue->n_failing < LII_FEW_BAD_RECORDS)
+        queue->failing[queue->n_failing] = hash;
+    queue->n_failing++;
+}
+
+/* Counts the different messages of a queue that have failed since its blockage began. */
+static void count_failing_messages(const lii_polled_batch *b, const lii_blockage *blockage)
+{
+    lii_partition *queue = lii_partition_of(b->slot.partition);
+
+    if (blockage->attempts == 0)
+        queue->n_failing = 0;
+    for (size_t i = 0; i < b->n && queue->n_failing <= LII_FEW_BAD_RECORDS; i++)
+        if (b->n_done == 0 || b->failed[i])
+            note_failing_message(queue, b->items[i]);
+}
+
 /* Failures that are more than mapping.stall_ms apart do not add up. */
 void lii_figures_note_attempt(lii_poller *p, int is_success, uint64_t now_ms)
 {
@@ -82,8 +111,12 @@ void lii_figures_note_result(lii_polled_batch *b, uint64_t now_ms)
         if (b->reason || (n_done > 0 && n_done >= slot->n_joined) || !lii_batch_has_failure(b))
             continue;
         note_failure(blockage, b->error, now_ms);
-        if (!lii_batch_is_refused(b))
-            blockage->attempts++;
+        blockage->is_refused = lii_batch_is_refused(b);
+        if (blockage->is_refused)
+            continue;
+        if (p->options.is_scaled)
+            count_failing_messages(b, blockage);
+        blockage->attempts++;
     }
 }
 
@@ -111,6 +144,7 @@ static void ask_source(const lii_partition *partition, const lii_held *h, lii_fi
     snprintf(f->position, sizeof f->position, "%s", backlog.position ? backlog.position : partition->position);
     f->lag = backlog.n_records;
     f->age_ms = backlog.age_ms;
+    f->has_dead_letters = backlog.has_dead_letters != 0;
     if (f->lag >= 0 && !p->options.is_queue)
         f->lag += h->n;
     else if (f->lag >= 0 && f->lag < h->n)
@@ -139,12 +173,28 @@ static int has_unfetched_work(const lii_partition *partition, const lii_figures 
     return !p->options.is_queue || p->plan.is_held || partition->is_put_off;
 }
 
-/* After one failure, a queue's message may only be waiting for the end of its visibility timeout. */
-static int keeps_failing(const lii_poller *p, const lii_held *h, uint64_t stall_ms, uint64_t now_ms)
+/* A failed message of a queue waits for its visibility timeout, as a job waits for its retry. That is no stall before
+ * its second attempt, or if only a few messages fail, and a dead-letter queue will take them. */
+static int awaits_redelivery(const lii_partition *partition, const lii_held *h, const lii_figures *f)
 {
-    int awaits_first_retry = p->options.is_scaled && h->blockage.attempts == 1 && p->plan.trial == LII_TRIAL_NONE;
+    const lii_poller *p = partition->poller;
 
-    return !awaits_first_retry && now_ms >= later_of(h->blockage.since_ms, p->paused_ms) + stall_ms;
+    if (!p->options.is_scaled || h->blockage.attempts == 0 || h->blockage.is_refused)
+        return 0;
+    if (f->has_dead_letters && !p->consumer && partition->n_failing <= LII_FEW_BAD_RECORDS)
+        return 1;
+    return h->blockage.attempts == 1 && p->plan.trial == LII_TRIAL_NONE;
+}
+
+/* Other handlers explain why a retry is late or refused, but not why retries fail. */
+static int keeps_failing(const lii_partition *partition, const lii_held *h, uint64_t stall_ms, uint64_t now_ms)
+{
+    uint64_t since_ms = later_of(h->blockage.since_ms, partition->poller->paused_ms);
+    int is_waiting = h->blockage.attempts < 2 || h->blockage.is_refused;
+
+    if (is_waiting && !h->tried.ptr)
+        since_ms = later_of(since_ms, partition->explained_ms);
+    return now_ms >= since_ms + stall_ms;
 }
 
 /* A discard or a dead letter moves a partition on, but does not make up for the success that the mapping owes. */
@@ -152,16 +202,18 @@ static int fails_all(const lii_failures *f, uint64_t stall_ms, uint64_t now_ms)
 {
     int is_recent = now_ms <= f->last_ms + stall_ms;
 
-    return is_recent && f->n_given_up > FEW_BAD_RECORDS && f->last_ms >= f->since_ms + stall_ms;
+    return is_recent && f->n_given_up > LII_FEW_BAD_RECORDS && f->last_ms >= f->since_ms + stall_ms;
 }
 
 /* Since when the partition has had work and finished none; 0: it has none. Fetched records may only be waiting for a
- * worker, as long as other partitions make progress. A wait that the user has asked for does not count. */
+ * worker, as long as other partitions make progress. A wait that the user has asked for, or that the
+ * engine explains, does not count. */
 static uint64_t owed_since_ms(const lii_partition *partition, const lii_held *h)
 {
     const lii_poller *p = partition->poller;
     uint64_t since_ms = later_of(partition->work_ms, later_of(p->paused_ms, p->limited_ms));
 
+    since_ms = later_of(since_ms, partition->explained_ms);
     if (h->n > 0)
         return later_of(since_ms, later_of(p->progress_ms, partition->snoozed_ms));
     return partition->lag_ms != 0 ? later_of(since_ms, partition->lag_ms) : 0;
@@ -175,16 +227,50 @@ static int is_starved(const lii_poller *p, uint64_t stall_ms, uint64_t now_ms)
     return is_idle && now_ms >= later_of(p->progress_ms, p->failures.last_ms) + stall_ms;
 }
 
-static int is_stalled(const lii_partition *partition, const lii_held *h, uint64_t stall_ms, uint64_t now_ms)
+static int is_stalled(const lii_partition *partition, const lii_held *h, const lii_figures *f, uint64_t stall_ms,
+                      uint64_t now_ms)
 {
     const lii_poller *p = partition->poller;
     uint64_t since_ms = owed_since_ms(partition, h);
     uint64_t handler_ms = h->n == 0 && is_starved(p, stall_ms, now_ms) ? 0 : p->timeout_ms;
+    int is_blocked = h->blockage.since_ms != 0;
 
-    if (h->blockage.since_ms != 0 &&
-        (h->blockage.is_overrun || h->blockage.is_stuck || keeps_failing(p, h, stall_ms, now_ms)))
+    if (is_blocked && (h->blockage.is_overrun || h->blockage.is_stuck))
+        return 1;
+    if (is_blocked && !awaits_redelivery(partition, h, f) && keeps_failing(partition, h, stall_ms, now_ms))
         return 1;
     return since_ms != 0 && now_ms >= since_ms + p->options.window_ms + p->options.gather_ms + handler_ms + stall_ms;
+}
+
+/* The mapping's own handlers do not explain why a partition is not fetched from, or a busy mapping would hide that. */
+static void note_explanation(lii_partition *partition, const lii_held *h, uint64_t now_ms)
+{
+    const lii_poller *p = partition->poller;
+    int has_records = h->n > 0 || h->blockage.since_ms != 0;
+    int may_run_handlers = now_ms <= p->progress_ms + p->timeout_ms;
+    const lii_wait wait = { .function = p->mapping->name,
+                            .turn = &p->mapping->timer,
+                            .has_invocations = p->plan.n_running > 0 && (has_records || !may_run_handlers),
+                            .lacks_slot = h->blockage.since_ms != 0,
+                            .lacks_caller = p->pulled && (p->plan.wants_caller || p->has_put_off),
+                            .since_ms = p->progress_ms };
+
+    if (has_records || partition->lag_ms != 0)
+        partition->explained_ms = later_of(partition->explained_ms, lii_wait_explained_ms(p->engine, &wait));
+}
+
+/* A queue in PostgreSQL has no lag, because counting is expensive. It is asked only before an alarm. */
+static int is_found_empty(const lii_partition *partition, const lii_held *h, const lii_figures *f)
+{
+    const li_mapping *m = partition->poller->mapping;
+
+    return h->n == 0 && f->lag < 0 && m->is_local && lii_source_local_is_empty(&m->source);
+}
+
+static void forget_failures(lii_partition *partition, lii_held *h)
+{
+    blockage_of(partition->poller, partition->plan.slots[0])->since_ms = 0;
+    h->blockage.since_ms = 0;
 }
 
 /* stall_ms is 0 if the mapping is not meant to make progress. */
@@ -201,9 +287,13 @@ static void update_partition(lii_partition *partition, uint64_t stall_ms, uint64
         partition->lag_ms = 0;
     else if (partition->lag_ms == 0)
         partition->lag_ms = now_ms;
-    if (h.blockage.since_ms != 0 && p->options.is_queue && have_failures_left(&h, &f, now_ms)) {
-        blockage_of(p, partition->plan.slots[0])->since_ms = 0;
-        h.blockage.since_ms = 0;
+    if (h.blockage.since_ms != 0 && p->options.is_queue && have_failures_left(&h, &f, now_ms))
+        forget_failures(partition, &h);
+    note_explanation(partition, &h, now_ms);
+    f.is_stalled = stall_ms > 0 && is_stalled(partition, &h, &f, stall_ms, now_ms);
+    if (f.is_stalled && is_found_empty(partition, &h, &f)) {
+        forget_failures(partition, &h);
+        f.is_stalled = 0;
     }
     if (h.blockage.since_ms != 0) {
         f.attempts = h.blockage.attempts;
@@ -214,7 +304,7 @@ static void update_partition(lii_partition *partition, uint64_t stall_ms, uint64
         snprintf(f.tried, sizeof f.tried, "%.*s", LII_TEXT(h.tried));
     f.is_blocked = h.blockage.since_ms != 0 || partition->plan.n_busy > 0;
     f.fails_all = stall_ms > 0 && fails_all(&p->failures, stall_ms, now_ms);
-    f.is_stalled = f.fails_all || (stall_ms > 0 && is_stalled(partition, &h, stall_ms, now_ms));
+    f.is_stalled = f.is_stalled || f.fails_all;
     pthread_mutex_lock(&p->mapping->registry->lock);
     partition->figures = f;
     pthread_mutex_unlock(&p->mapping->registry->lock);

@@ -265,6 +265,68 @@ START_TEST(test_a_message_that_waits_for_its_first_retry_is_no_stall)
 }
 END_TEST
 
+static int count_alarms_for_bad_messages(int n)
+{
+    int n_alarms = 0;
+
+    MUST(li_local_queue_add(w.engine, "jobs", "dead", 10, &why));
+    for (int i = 0; i < n; i++)
+        MUST(li_message_send(w.engine, "jobs", "bad", &why));
+    spec.source_arn = li_z(QUEUE "jobs");
+    spec.position = 0;
+    map_and_wait(1);
+    for (int i = 0; i < 60; i++) {
+        advance_s(&w, 10);
+        if (li_engine_check_backends(w.engine, &why) != LI_OK)
+            n_alarms++;
+    }
+    ck_assert_str_eq(progress(), "jobs at=? lag=0 age=0 attempts=0 stalled=0 ok\n");
+    return n_alarms;
+}
+
+START_TEST(test_a_few_messages_on_their_way_to_the_dead_letters_are_no_stall)
+{
+    ck_assert_int_eq(count_alarms_for_bad_messages(4), 0);
+}
+END_TEST
+
+START_TEST(test_many_messages_that_fail_are_a_stall_until_the_queue_is_empty)
+{
+    ck_assert_int_gt(count_alarms_for_bad_messages(5), 0);
+}
+END_TEST
+
+static int32_t stay_pending(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    *(li_invocation **)user = invocation;
+    return LI_PENDING;
+}
+
+START_TEST(test_a_job_inside_its_timeout_may_hold_the_concurrency)
+{
+    li_function_spec function = LI_FUNCTION_SPEC_INIT;
+    li_invocation *job = NULL;
+
+    function.name = li_z("export");
+    function.handler = stay_pending;
+    function.user = &job;
+    function.timeout_ms = 900000;
+    MUST(li_function_register(w.engine, &function, NULL, &why));
+    MUST(li_function_set_concurrency(w.engine, "export", LI_Z, 1, &why));
+    MUST(li_invoke_event(w.engine, "export", LI_Z, "{}", LI_Z, NULL, NULL, &why));
+    advance_s(&w, 1);
+    spec.function = function.name;
+    put(0, "good", 1);
+    map_and_wait(600);
+    check_contains(progress(), "orders-0 at=? lag=1");
+    MUST(li_engine_check_backends(w.engine, &why));
+    MUST(li_mapping_set_enabled(w.engine, li_mapping_get_uuid(mapping), LI_Z, 0, &why));
+    MUST(li_invocation_respond(job, NULL, 0));
+    advance_s(&w, 1);
+}
+END_TEST
+
 Suite *suite_mapping_progress(void)
 {
     const TTest *const tests[] = {
@@ -277,6 +339,9 @@ Suite *suite_mapping_progress(void)
         test_records_that_retention_deletes_unread_are_counted,
         test_a_queue_is_blocked_until_its_failing_message_has_gone,
         test_a_message_that_waits_for_its_first_retry_is_no_stall,
+        test_a_few_messages_on_their_way_to_the_dead_letters_are_no_stall,
+        test_many_messages_that_fail_are_a_stall_until_the_queue_is_empty,
+        test_a_job_inside_its_timeout_may_hold_the_concurrency,
     };
 
     return suite_of("mapping_progress", set_up, tear_down, tests, sizeof tests / sizeof tests[0]);

@@ -343,6 +343,58 @@ START_TEST(test_a_plain_source_is_not_called_while_the_only_worker_runs_a_handle
 }
 END_TEST
 
+static int32_t hold_worker(li_invocation *invocation, void *environment, void *user)
+{
+    (void)invocation;
+    (void)environment;
+    *(atomic_int *)user = 1;
+    AWAIT(n_allowed > 0);
+    return LI_DONE;
+}
+
+static int32_t finish_at_once(li_invocation *invocation, void *environment, void *user)
+{
+    (void)invocation;
+    (void)environment;
+    (void)user;
+    n_begun++;
+    return LI_DONE;
+}
+
+static void count_stalled(void *n, const li_partition_progress *progress)
+{
+    *(int *)n += progress->is_stalled;
+}
+
+START_TEST(test_a_message_may_wait_for_a_job_that_is_inside_its_timeout)
+{
+    static atomic_int is_holding;
+    li_function_spec ship = LI_FUNCTION_SPEC_INIT;
+    int n_stalled = 0;
+
+    ship.name = li_z("ship");
+    ship.handler = finish_at_once;
+    ship.timeout_ms = 100;
+    MUST(li_config_set(engine, "mapping.stall_ms", 100, &why));
+    MUST(li_function_add(engine, "export", hold_worker, &is_holding, &why));
+    MUST(li_function_set_option(engine, "export", LI_OPTION_TIMEOUT_MS, 600000, NULL, &why));
+    MUST(li_function_register(engine, &ship, NULL, &why));
+    MUST(li_local_queue_add(engine, "orders", NULL, 0, &why));
+    MUST(li_function_on_queue(engine, "ship", "orders", NULL, &why));
+    MUST(li_engine_start(engine, 1, &why));
+    MUST(li_invoke_event(engine, "export", LI_Z, "{}", LI_Z, NULL, NULL, &why));
+    AWAIT(is_holding);
+    MUST(li_message_send(engine, "orders", "7", &why));
+    for (int i = 0; i < 10; i++) {
+        nanosleep(&(struct timespec){ .tv_nsec = 100000000 }, NULL);
+        MUST(li_mapping_progress(engine, NULL, 0, count_stalled, &n_stalled, &why));
+    }
+    ck_assert_int_eq(n_stalled, 0);
+    n_allowed = 1;
+    AWAIT(n_begun == 1);
+}
+END_TEST
+
 Suite *suite_mapping_workers(void)
 {
     Suite *suite = suite_create("mapping_workers");
@@ -358,6 +410,7 @@ Suite *suite_mapping_workers(void)
     tcase_add_test(tcase, test_a_source_that_hangs_fails_the_health_check);
     tcase_add_test(tcase, test_a_plain_source_is_not_called_while_the_only_worker_runs_a_handler);
     tcase_add_test(tcase, test_an_updated_mapping_shows_the_handler_that_it_waits_for);
+    tcase_add_test(tcase, test_a_message_may_wait_for_a_job_that_is_inside_its_timeout);
     suite_add_tcase(suite, tcase);
     return suite;
 }
