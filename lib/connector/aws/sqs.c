@@ -68,7 +68,7 @@ static void ask_locked(lii_sqs_source *s)
         s->setup.action = "AmazonSQS.GetQueueAttributes";
         lii_json_member_string(&w, "QueueUrl", s->url.data, s->url.len);
         lii_buf_add_z(&s->setup.body, ",\"AttributeNames\":[\"VisibilityTimeout\",");
-        lii_sqs_depth_add_names(s, &s->setup.body);
+        lii_sqs_depth_add_names(&s->setup.body);
     }
     lii_json_close(&w, '}');
     lii_aws_send(&s->setup, 0);

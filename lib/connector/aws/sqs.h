@@ -111,7 +111,7 @@ typedef struct lii_sqs_source {
     int64_t may_extend;          /* SQS has accepted a ChangeMessageVisibility, and has not denied one since */
     uint64_t renewed_ms;         /* the visibility timeout that a mapping last gave to held messages; 0: none */
     int64_t is_renewed;          /* the mapping or the consumer extends the messages that it holds */
-    uint64_t max_receives;       /* of the redrive policy of a consumer's queue; 0: it has none */
+    uint64_t max_receives;       /* of the queue's redrive policy; 0: it has none */
     char name[100], account[20]; /* without an account, GetQueueUrl finds the queue */
     lii_buf url;
     lii_sqs_reception *first, **last; /* the receptions that have unfetched messages */
@@ -189,7 +189,7 @@ uint64_t lii_sqs_linger_ms_locked(const lii_sqs_source *source); /* how long few
 void lii_sqs_adapt_receives_locked(lii_sqs_source *source, const lii_sqs_receive *receive, size_t n_received);
 
 /* ---- sqs_depth.c */
-void lii_sqs_depth_add_names(const lii_sqs_source *source, lii_buf *body); /* ends the array AttributeNames */
+void lii_sqs_depth_add_names(lii_buf *body); /* ends the array AttributeNames */
 uint64_t lii_sqs_max_receives(void *self);
 void lii_sqs_check_redrive_locked(const lii_sqs_source *s);
 void lii_sqs_depth_begin(lii_sqs_source *source, const char *region);

@@ -1,6 +1,6 @@
 /* sqs_depth.c - the number of messages in an SQS queue, for the mapping's lag. The first one comes with the visibility
  * timeout in sqs.c. Requests cost money, so later ones are rare, and an empty queue that is being polled needs none.
- * A consumer learns the queue's redrive policy from the same requests. */
+ * The queue's redrive policy comes with the same requests. */
 #include "connector/aws/sqs.h"
 
 #include <stdio.h>
@@ -20,10 +20,9 @@ static int64_t count_of(lii_json_value attributes, const char *name)
     return digits[0] ? strtoll(digits, NULL, 10) : -1;
 }
 
-void lii_sqs_depth_add_names(const lii_sqs_source *s, lii_buf *body)
+void lii_sqs_depth_add_names(lii_buf *body)
 {
-    if (s->consumer)
-        lii_buf_add_z(body, "\"RedrivePolicy\",");
+    lii_buf_add_z(body, "\"RedrivePolicy\",");
     lii_buf_add_z(body, "\"ApproximateNumberOfMessages\",\"ApproximateNumberOfMessagesNotVisible\"]");
 }
 
@@ -83,7 +82,7 @@ static void request_locked(lii_sqs_source *s, uint64_t now_ms)
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "QueueUrl", s->url.data, s->url.len);
     lii_buf_add_z(body, ",\"AttributeNames\":[");
-    lii_sqs_depth_add_names(s, body);
+    lii_sqs_depth_add_names(body);
     lii_buf_add_byte(body, '}');
     s->depth.asked_ms = now_ms;
     s->depth.has_received = 0;
@@ -116,10 +115,12 @@ void lii_sqs_backlog(void *self, const li_source_lane *lane, li_source_backlog *
     (void)lane;
     pthread_mutex_lock(&s->lock);
     backlog->n_records = depth_locked(s);
+    if (backlog->size >= sizeof *backlog) /* an older core has a shorter struct */
+        backlog->has_dead_letters = s->max_receives > 0;
     pthread_mutex_unlock(&s->lock);
 }
 
-/* Warns of a count that stops and crashes can use up. Only a consumer has read the policy. */
+/* Warns of a count that stops and crashes can use up. */
 void lii_sqs_check_redrive_locked(const lii_sqs_source *s)
 {
     char text[300];
@@ -128,7 +129,7 @@ void lii_sqs_check_redrive_locked(const lii_sqs_source *s)
         return;
     snprintf(text, sizeof text,
              "the queue's maxReceiveCount is %u, so a stop or a crash can move messages that have not run to its "
-             "dead-letter queue; set it to %d or more, because the consumer's retries do not count",
+             "dead-letter queue; set it to %d or more",
              (unsigned)s->max_receives, RECEIVES_LEAST);
     lii_host_report(s->host, LI_SOURCE_WARNING, s->name, 1, text);
 }

@@ -134,6 +134,26 @@ START_TEST(test_esm_261_each_entry_of_a_deletion_has_its_own_answer)
 }
 END_TEST
 
+static void add_warnings(void *sum, const li_mapping_info *info)
+{
+    *(uint64_t *)sum += info->warnings;
+}
+
+START_TEST(test_a_mapping_warns_of_a_receive_count_below_ten)
+{
+    uint64_t n_warnings = 0;
+
+    fake_say(&fake, "GetQueueAttributes", 200, FAKE_WHOLE,
+             _i ? "{\"Attributes\":{\"RedrivePolicy\":\"{\\\"maxReceiveCount\\\":9}\"}}"
+                : "{\"Attributes\":{\"RedrivePolicy\":\"{\\\"maxReceiveCount\\\":10}\"}}");
+    map(ORDERS);
+    wait_for("GetQueueAttributes", "RedrivePolicy", 1);
+    wait_for("ReceiveMessage", "", 1);
+    li_mapping_each(w.engine, add_warnings, &n_warnings);
+    ck_assert_uint_eq(n_warnings, (uint64_t)_i);
+}
+END_TEST
+
 START_TEST(test_esm_74_esm_260_esm_262_a_receive_waits_and_asks_for_all_attributes)
 {
     static const char *const parts[] = { "\"WaitTimeSeconds\":20", "\"AttributeNames\":[\"All\"]",
@@ -1024,6 +1044,7 @@ Suite *suite_aws(void)
     tcase_add_test(queue, test_esm_59_esm_72_texts_of_a_message_go_over_as_they_were_sent);
     tcase_add_test(queue, test_esm_261_each_entry_of_a_deletion_has_its_own_answer);
     tcase_add_test(queue, test_connecting_refuses_a_service_that_the_library_has_no_client_for);
+    tcase_add_loop_test(queue, test_a_mapping_warns_of_a_receive_count_below_ten, 0, 2);
     tcase_add_test(queue, test_esm_74_esm_260_esm_262_a_receive_waits_and_asks_for_all_attributes);
     tcase_add_test(queue, test_gs_33_a_server_that_refuses_lies_and_stalls_loses_nothing);
     tcase_add_loop_test(queue, test_esm_26_esm_91_what_a_long_poll_still_brings_is_for_the_mapping_as_it_is_now, 0, 3);
