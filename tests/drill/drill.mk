@@ -4,7 +4,7 @@ DRILL_LACKS := $(filter-out $(PARTS_MADE),sqlite postgres aws kafka amqp activem
 # The brokers' clients are Debian's packages.
 DRILL_PYTHON ?= /usr/bin/python3
 
-$(O)/tests/drill/worker: $(call objects,tests/drill/worker.c tests/drill/work.c) $(PARTS_A) $(CORE_A)
+$(O)/tests/drill/worker: $(call objects,tests/drill/worker.c tests/drill/work.c tests/drill/busy.c) $(PARTS_A) $(CORE_A)
 	$(call say,LD,$@)
 	$(Q)mkdir -p $(@D) && $(LINK) -o $@ $(filter %.o,$^) $(ALL_A)
 

@@ -21,6 +21,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 sys.path.insert(1, str(HERE.parent / "integration"))
+import busy  # noqa: F401 (it adds rows)
 import deployments  # noqa: F401 (it adds its rows to INCIDENTS)
 import links  # noqa: F401 (it adds rows)
 import releases  # noqa: F401 (it adds rows)

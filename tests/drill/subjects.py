@@ -9,6 +9,7 @@ import re
 import resource
 import shlex
 import signal
+import sqlite3
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -107,6 +108,10 @@ class Sqlite(JobQueue):
         if "HAS_SMALL_DISK" in cell.settings:
             status = ctypes.CDLL(None, use_errno=True).mount(b"none", b"data", b"tmpfs", 0, b"size=64m,mode=700")
             assert status == 0, f"cannot mount a tmpfs: {os.strerror(ctypes.get_errno())}"
+        if "HAS_OUTBOX" in cell.settings:
+            with contextlib.closing(sqlite3.connect("shop.db")) as shop:
+                shop.execute("PRAGMA journal_mode = WAL")
+            return {"STORAGE": "sqlite:data/jobs.db", "OUTBOX": "shop.db"}
         return {"STORAGE": "sqlite:data/jobs.db"}
 
     def set_full(self, _cell: Cell, is_on: bool) -> None:
@@ -157,6 +162,17 @@ class Postgres(JobQueue):
         cell.stack.callback(self.database.stop)
         self.database.start(*self.OPTIONS)
         return {"STORAGE": f"postgresql://worker@{self.open_proxy(cell, self.database.port)}/postgres"}
+
+    @contextlib.contextmanager
+    def transaction(self, statement: str) -> Iterator[None]:
+        """Run a query in a transaction that commits at the end of the block."""
+        command = [os.path.join(self.database.programs, "psql"), "-qAtX", "-v", "ON_ERROR_STOP=1", "-d", self.database.uri()]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as psql:
+            print(f"BEGIN; {statement};", file=psql.stdin, flush=True)
+            assert psql.stdout.readline(), f"{statement} has failed"
+            yield
+            psql.communicate("COMMIT;")
+        assert psql.returncode == 0, "the commit has failed"
 
     def refuse_logins(self, is_on: bool) -> None:
         self.database.ask(f"ALTER ROLE worker {'NOLOGIN' if is_on else 'LOGIN'}")

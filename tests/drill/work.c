@@ -102,11 +102,13 @@ int32_t work(const li_invocation *job, li_slice data, uint32_t attempt)
 
     find_item(data, item);
     begin_item(item);
+    if (strstr(item, "slowly"))
+        sleep(LONG_S);
     if (must_fail(item, attempt)) {
         note("failed", item);
         return LI_FAILED;
     }
-    if (strstr(item, "long"))
+    if (strstr(item, "long") || strstr(item, "late"))
         sleep(LONG_S);
     if (strstr(item, "second"))
         sleep(1);

@@ -5,7 +5,9 @@
  *   long, second   it takes three seconds, or one
  *   held           it runs while the file "hold" exists, or until its job is cancelled
  *   held_200ms     it then takes that time too
+ *   late           it takes three seconds (in worker.c, a function with a short timeout, which it ignores)
  *   bad            it fails
+ *   bad_slowly     it fails after three seconds
  *   flaky          its first attempt fails
  *   stuck          it fails while the file "stuck" exists
  *   snoozing       it snoozes while the file "snooze" exists (only in worker.c)

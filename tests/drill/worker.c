@@ -2,7 +2,7 @@
  *
  * It reads commands from its standard input, and exits at the end of that. It prints the lines that timeline.py
  * describes. They go through a pipe, so that they arrive while the process cannot write to files. work.h
- * describes the items that its handlers get. */
+ * and busy.h describe the items that its handlers get. */
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -11,8 +11,9 @@
 #include <unistd.h>
 
 #include <lambdainvoke/durable.h>
+#include <lambdainvoke/sqlite.h>
 
-#include "work.h"
+#include "busy.h"
 
 enum { STEP_WAIT_S = 5, SNOOZE_MS = 5000 };
 
@@ -49,11 +50,14 @@ static void start_thread(void *(*run)(void *), void *argument)
 
 static int32_t handle_job(li_invocation *job, void *environment, void *user)
 {
+    char item[NAME_SIZE];
     li_slice payload;
 
     (void)environment;
     (void)user;
     payload.ptr = li_invocation_get_payload(job, &payload.len);
+    find_item(payload, item);
+    do_busy_work(engine, item, li_invocation_get_attempt(job));
     return work(job, payload, li_invocation_get_attempt(job));
 }
 
@@ -176,7 +180,7 @@ static void open_engine(void)
     const char *uri = setting("STORAGE");
     const li_part *part = find_part(uri);
 
-    options.logger = &logger;
+    options.logger = setting("LOGS_TO_STDERR") ? li_logger_stderr() : &logger;
     if (setting("IS_JOB_QUEUE")) {
         must(li_jobs_open(&engine, part, uri, NULL, &options, &main_error));
         return;
@@ -251,6 +255,10 @@ static void add_jobs(void)
     add_function("durable", handle_execution);
     add_trigger("schedule", "tick", "{\"expression\":\"rate(1 minute)\"}");
     add_trigger("s3", "work", "{\"bucket\":\"uploads\",\"events\":[\"s3:ObjectCreated:*\"]}");
+    if (setting("HAS_QUEUE"))
+        must(add_orders(engine, handle_record, &main_error));
+    if (setting("OUTBOX"))
+        must(li_sqlite_outbox_attach(engine, setting("OUTBOX"), LI_Z, &main_error));
 }
 
 static void add_consumer(const char *uri)
@@ -304,10 +312,14 @@ static li_status submit(const char *item, const char *key, size_t *n_queued)
         return li_trigger_occur(engine, "s3", LI_Z, payload, LI_Z, NULL, NULL);
     if (strstr(item, "step"))
         return li_invoke_event(engine, "durable:$LATEST", LI_Z, payload, LI_Z, NULL, NULL, NULL);
+    if (strstr(item, "record"))
+        return li_message_send(engine, "orders", payload, NULL);
+    if (strstr(item, "replacing"))
+        options.flags = LI_INVOKE_REPLACE;
     if (key[0])
         options.unique_key = li_z(key);
     request.name = li_z(strstr(item, "bad") ? "bad" : "work");
-    if (strstr(item, "stalling"))
+    if (strstr(item, "stalling") || strstr(item, "late"))
         request.name = li_z("stalling");
     request.payload = li_z(payload);
     request.options = &options;
@@ -362,6 +374,10 @@ static void run_command(const char *line)
         must(li_jobs_set_rate_limit(engine, "work", value, LI_HOUR_NS / LI_MS_NS, &main_error));
     else if (strcmp(line, "drain\n") == 0)
         li_engine_drain(engine);
+    else if (strcmp(line, "stall-stderr\n") == 0)
+        stall_stderr();
+    else if (strcmp(line, "end-stderr\n") == 0)
+        end_stderr();
     else if (strcmp(line, "stop\n") == 0)
         stop_cleanly();
     else
@@ -374,6 +390,8 @@ int main(void)
     char line[TEXT_SIZE];
 
     signal(SIGXFSZ, SIG_IGN);
+    if (setting("CLOSES_STDERR"))
+        close(STDERR_FILENO);
     open_engine();
     if (endpoints)
         connect_endpoints(endpoints);
