@@ -232,7 +232,8 @@ const char lii_pg_sql_before_key[] =
 
 /* Runs at the commit, for each event of submit(). The first call judges all of them, in the order of put_unique, so that
  * commits do not deadlock over keys. A host locks the rows of its finished events in any order, though. So after a short wait
- * for a lock, the round gives up its own locks and begins again, until the caller's lock_timeout is over.
+ * for a lock, the round gives up its own locks and begins again. PostgreSQL finds no deadlock in so short a wait, and the
+ * application's own locks can cause one. The fifth round therefore waits as any statement does.
  *
  * Of the events with one key, only the first and the last that replaces count. Applying all would take quadratic time. */
 const char lii_pg_sql_key_at_commit[] =
@@ -242,6 +243,7 @@ const char lii_pg_sql_key_at_commit[] =
     "    has_old_snapshot boolean := current_setting('transaction_isolation') IN ('repeatable read', 'serializable');\n"
     "    usual_timeout text := current_setting('lock_timeout');\n"
     "    deadline timestamptz := clock_timestamp() + nullif(usual_timeout, '0')::interval;\n"
+    "    rounds_left integer := 4;\n"
     "    e record;\n"
     "    held record;\n"
     "BEGIN\n"
@@ -259,8 +261,12 @@ const char lii_pg_sql_key_at_commit[] =
     "        END LOOP;\n"
     "        EXIT;\n"
     "    EXCEPTION WHEN lock_not_available OR deadlock_detected THEN\n"
-    "        IF clock_timestamp() > deadline THEN\n"
+    "        IF rounds_left = 0 OR clock_timestamp() > deadline THEN\n"
     "            RAISE;\n"
+    "        END IF;\n"
+    "        rounds_left := rounds_left - 1;\n"
+    "        IF rounds_left = 0 THEN\n"
+    "            PERFORM set_config('lock_timeout', usual_timeout, true);\n"
     "        END IF;\n"
     "        PERFORM pg_sleep(0.01);\n"
     "    END; END LOOP;\n"

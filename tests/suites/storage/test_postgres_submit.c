@@ -212,6 +212,19 @@ START_TEST(test_a_commit_waits_for_a_key_only_as_long_as_its_lock_timeout)
 }
 END_TEST
 
+/* The other session has the key and waits for the application's lock. It never looks for the deadlock itself. */
+START_TEST(test_a_deadlock_between_a_key_and_a_lock_of_the_application_is_reported)
+{
+    ask(app, "BEGIN; SELECT pg_advisory_xact_lock(7); " SUBMIT("2", "k"));
+    ask(other, "BEGIN; SET LOCAL deadlock_timeout = '1h'; SET CONSTRAINTS ALL IMMEDIATE; " SUBMIT("1", "k"));
+    ck_assert(PQsendQuery(other, "SELECT pg_advisory_xact_lock(7); COMMIT"));
+    await_waiters(1);
+    EXPECT(app, "COMMIT", "40P01");
+    result_of(other);
+    EXPECT_EVENTS("1:k");
+}
+END_TEST
+
 static void submit_successor(void)
 {
     if (ask_number("SELECT count(*) FROM" ROW("1")) == 1)
@@ -273,6 +286,7 @@ Suite *suite_postgres_submit(void)
     tcase_add_test(tcase, test_commits_with_keys_in_opposite_orders_do_not_deadlock);
     tcase_add_test(tcase, test_a_commit_gives_way_to_a_worker_that_ends_jobs_in_another_order);
     tcase_add_test(tcase, test_a_commit_waits_for_a_key_only_as_long_as_its_lock_timeout);
+    tcase_add_test(tcase, test_a_deadlock_between_a_key_and_a_lock_of_the_application_is_reported);
     tcase_add_test(tcase, test_a_worker_runs_the_successor_that_sql_has_submitted);
     tcase_add_test(tcase, test_another_process_retries_a_sender_and_then_runs_its_follower);
     suite_add_tcase(suite, tcase);
