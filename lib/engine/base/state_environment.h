@@ -15,6 +15,7 @@ typedef struct lii_slot_users {
     void (*slot_free_locked)(const li_function *function);   /* an environment of it is idle, and somebody waits */
     void (*stuck_locked)(lii_thread *worker);                /* its handler hangs: what it holds is for others */
     void (*stuck)(lii_thread *worker);                       /* the same without the lock: what it has taken goes back */
+    void (*overdue)(li_invocation *invocation);              /* its handler has timed out, and its attempt goes on; without the lock */
     void (*process_free_locked)(li_function *function);      /* it was throttled for lack of a process, and can have one now */
     void (*wanted_locked)(li_function *function);            /* in poll mode, its events no longer wait for another process */
     li_status (*check)(li_engine *engine, li_error *err);    /* logs due events that do not start; without the lock */

@@ -169,7 +169,7 @@ int lii_overdue_applies(const li_invocation *invocation);
 uint64_t lii_overdue_limit_ns(const li_invocation *invocation); /* when it is abandoned after all; LI_NEVER: it has a key or an order */
 void lii_overdue_begin_locked(li_invocation *invocation);
 void lii_overdue_end_locked(li_invocation *invocation);         /* for any invocation */
-void lii_overdue_report(li_invocation *invocation);             /* logs the timeout */
+void lii_overdue_report(li_invocation *invocation);             /* logs the timeout, and tells the lanes */
 int lii_overdue_keep_lease(const li_invocation *invocation);    /* 0: the queue has failed, so call it again soon */
 void lii_overdue_judge(li_invocation *invocation);              /* the handler has returned late: its result stands, or is a timeout */
 li_status lii_overdue_check(li_engine *engine, li_error *err);  /* LI_E_IO while any invocation of the engine is overdue */

@@ -107,6 +107,7 @@ int lii_fault_duplicates(const lii_lane *lane, const li_event_header *header, ui
 int lii_is_suspect(const li_lease *lease);
 void lii_suspect_add(lii_lane *lane, const li_lease *lease); /* runs it now or later, or gives it back */
 void lii_suspect_done(li_invocation *invocation);            /* its on_settled */
+void lii_suspect_overdue(li_invocation *invocation);         /* for any invocation */
 void lii_suspects_free(li_engine *engine);
 
 #endif

@@ -235,7 +235,7 @@ static uint64_t lease_end(const lii_lane *lane, uint64_t now_ms)
 
     if (longest_ms < (uint64_t)LII_CONFIG(engine, timeout_max_ms))
         longest_ms = (uint64_t)LII_CONFIG(engine, timeout_max_ms);
-    /* longer than any time-out, twice over: what runs is always settled within its lease (REL-16) */
+    /* It is longer than any timeout, twice over (REL-16). An attempt that outlasts its timeout extends it. */
     return now_ms + 2 * longest_ms + 2 * (uint64_t)LII_CONFIG(engine, init_ms);
 }
 
@@ -679,4 +679,5 @@ static LII_COLD void offer_lanes_locked(li_function *function)
     lii_offers_review_locked(function->engine);
 }
 
-const lii_slot_users lii_lane_slot_users = { slot_free_locked, stuck_locked, stuck, process_free_locked, offer_lanes_locked, lii_stalls_check };
+const lii_slot_users lii_lane_slot_users = { slot_free_locked,    stuck_locked,       stuck,           lii_suspect_overdue,
+                                             process_free_locked, offer_lanes_locked, lii_stalls_check };

@@ -72,6 +72,15 @@ void lii_suspect_done(li_invocation *inv)
     end_turn(engine);
 }
 
+/* A suspect's handler may never return, so the next suspect waits only until its timeout. */
+void lii_suspect_overdue(li_invocation *inv)
+{
+    if (inv->on_settled != lii_suspect_done)
+        return;
+    inv->on_settled = lii_attempt_done;
+    end_turn(inv->engine);
+}
+
 /* Keeps other events from starting. Returns 1 if none is running any more. The handlers of unsettled leases have ended. */
 static int isolate_locked(li_engine *engine)
 {

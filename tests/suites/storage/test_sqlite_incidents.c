@@ -8,6 +8,7 @@
 
 #include "base/private.h"
 #include "support/stepped_clock.h"
+#include "support/wait.h"
 
 #define MUST(call) ck_assert_msg((call) == LI_OK, "%s: %s", #call, rig.err.text)
 
@@ -140,6 +141,36 @@ START_TEST(test_suspects_hold_up_other_jobs_for_30_seconds_in_all)
         pass_seconds(1);
         ck_assert_int_eq(rig.n_runs, 1 + n_done);
     }
+}
+END_TEST
+
+static atomic_int n_hanging, may_return;
+
+static int32_t hang(li_invocation *invocation, void *environment, void *user)
+{
+    (void)invocation;
+    (void)environment;
+    (void)user;
+    n_hanging++;
+    while (!may_return)
+        poll(NULL, 0, 2);
+    return LI_DONE;
+}
+
+/* The skipped time ends the isolation, which would wait for the lease of the first suspect. */
+START_TEST(test_a_suspect_that_has_timed_out_does_not_hold_up_the_next)
+{
+    in_killed_process(send_long_jobs);
+    in_killed_process(start_long_jobs);
+    rig_open();
+    MUST(li_function_add(rig.w.engine, "long", hang, NULL, &rig.err));
+    MUST(li_function_set_option(rig.w.engine, "long", LI_OPTION_TIMEOUT_MS, 50, NULL, &rig.err));
+    MUST(li_engine_start(rig.w.engine, 1, &rig.err));
+    WAIT_UNTIL(n_hanging > 0);
+    rig.skipped_ms += 30000;
+    WAIT_UNTIL(n_hanging > 1);
+    may_return = 1;
+    MUST(li_engine_stop(rig.w.engine, 60000, NULL, NULL));
 }
 END_TEST
 
@@ -573,6 +604,7 @@ Suite *suite_sqlite_incidents(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, test_interrupted_jobs_run_together_after_one_kill_and_alone_after_two, 0, 2);
     tcase_add_test(tcase, test_suspects_hold_up_other_jobs_for_30_seconds_in_all);
+    tcase_add_test(tcase, test_a_suspect_that_has_timed_out_does_not_hold_up_the_next);
     tcase_add_test(tcase, test_a_refused_upload_is_retried_and_one_over_the_limit_fails);
     tcase_add_loop_test(tcase, test_a_scheduled_run_that_the_queue_refuses_counts_as_missed, 0, 5);
     tcase_add_loop_test(tcase, test_a_dead_letter_waits_through_an_outage_and_a_restart_by_default, 0, 6);
