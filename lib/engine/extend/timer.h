@@ -15,7 +15,7 @@ typedef enum lii_urgency {
     LII_NOT_URGENT,         /* it waits for a worker */
     LII_URGENT_SOURCE,      /* it calls a mapping's source */
     LII_URGENT_STORAGE,     /* it calls the queue or the store */
-    LII_URGENT_DESTINATION  /* it may call a destination, or a caller's callback */
+    LII_URGENT_DESTINATION  /* it may call a destination */
 } lii_urgency;
 enum { LII_N_SPARES = LII_URGENT_DESTINATION };
 

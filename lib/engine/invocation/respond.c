@@ -66,10 +66,13 @@ LII_COLD void lii_postpone_locked(li_invocation *inv)
         lii_timer_set_locked(engine, &engine->again, lii_now_ns(engine) + LII_POSTPONED_MS * LI_MS_NS);   /* promised: cannot fail */
 }
 
-/* An invocation that has its response needs no worker. Any other is about to run its handler. */
+/* An event or a batch that has its response needs no worker. A call's callback may run another handler, and an invocation without a
+ * response is about to run its own. */
 void lii_post_locked(li_invocation *inv)
 {
-    inv->deadline.urgency = atomic_load(&inv->state) == LII_INV_COMPLETING ? LII_URGENT_DESTINATION : LII_NOT_URGENT;
+    int needs_no_worker = atomic_load(&inv->state) == LII_INV_COMPLETING && (inv->lane || inv->loan);
+
+    inv->deadline.urgency = needs_no_worker ? LII_URGENT_DESTINATION : LII_NOT_URGENT;
     if (lii_timer_set_locked(inv->engine, &inv->deadline, lii_now_ns(inv->engine)) != LI_OK)
         lii_postpone_locked(inv);
 }
