@@ -4,6 +4,7 @@
 
 #include <lambdainvoke/errors.hpp>
 
+#include <cstring>
 #include <utility>
 #include <vector>
 
@@ -335,7 +336,8 @@ struct sender {
     /* A context may be used on another thread than its handler's, where the engine cannot tell who sends. */
     static send_options sent_by(li_invocation *invocation, send_options options)
     {
-        if (options.unique_key_)
+        const li_id none = {};
+        if (options.unique_key_ && std::memcmp(&options.options_.sender, &none, sizeof none) == 0)
             options.sender(parse_id(li_invocation_get_request_id(invocation)));
         return options;
     }

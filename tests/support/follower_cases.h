@@ -67,6 +67,38 @@ START_TEST(test_a_handler_sends_a_chain_of_jobs_under_its_own_key)
 }
 END_TEST
 
+static inline int32_t send_as_context(li_invocation *invocation, void *environment, void *user)
+{
+    li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
+
+    (void)environment;
+    (void)user;
+    options.unique_key = li_z("k");
+    li_id_parse(li_invocation_get_request_id(invocation), LI_Z, &options.sender);
+    submit("pages", "2", &options);
+    return LI_DONE;
+}
+
+static inline int32_t call_to_send(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    (void)user;
+    if (page_of(invocation) == 1)
+        DONE(li_invoke(w.engine, "inner", LI_Z, "{}", LI_Z, NULL, NULL, &why));
+    return LI_DONE;
+}
+
+START_TEST(test_a_call_that_names_itself_as_the_sender_sends_for_its_job)
+{
+    memset(&pages, 0, sizeof pages);
+    add_function(w.engine, "inner", send_as_context, NULL);
+    add_function(w.engine, "pages", call_to_send, NULL);
+    send_page("pages", 1);
+    run_due();
+    ck_assert_str_eq(pages.runs, "12");
+}
+END_TEST
+
 /* The sender succeeds at its last attempt, or fails for good. */
 START_TEST(test_a_sender_keeps_its_retries_and_has_one_follower_also_after_a_restart)
 {
@@ -192,6 +224,7 @@ END_TEST
 static inline void add_follower_cases(TCase *tcase)
 {
     tcase_add_test(tcase, test_a_handler_sends_a_chain_of_jobs_under_its_own_key);
+    tcase_add_test(tcase, test_a_call_that_names_itself_as_the_sender_sends_for_its_job);
     tcase_add_loop_test(tcase, test_a_sender_keeps_its_retries_and_has_one_follower_also_after_a_restart, 0, 2);
     tcase_add_test(tcase, test_a_follower_that_is_replaced_or_run_now_still_waits_for_its_sender);
     tcase_add_test(tcase, test_a_cancel_of_the_sender_starts_its_follower);

@@ -26,6 +26,15 @@ static li_slice sender_of_thread(const li_engine *engine)
     return slice_of_id(&lii_entered.taken);
 }
 
+/* Whether the ID is that of a synchronous call on this thread. C++'s context names its invocation, whatever that is. */
+static int is_inner_call(const li_engine *engine, const li_id *id)
+{
+    for (const li_invocation *inv = lii_current(engine); inv; inv = inv->outer)
+        if (!inv->lane && memcmp(&inv->id, id, sizeof *id) == 0)
+            return 1;
+    return 0;
+}
+
 /* The engine's own sends, a schedule's run and a redrive, only happen to be on a handler's thread. */
 li_slice lii_sender_of(const li_engine *engine, const li_invoke_options *o)
 {
@@ -33,7 +42,7 @@ li_slice lii_sender_of(const li_engine *engine, const li_invoke_options *o)
 
     if (!o->unique_key.ptr || (o->flags & (LI_INVOKE_REPLACE | LII_INVOKE_BOTH_KEYS | LII_INVOKE_REDRIVE)))
         return lii_piece(NULL, 0);
-    return named.ptr ? named : sender_of_thread(engine);
+    return named.ptr && !is_inner_call(engine, &o->sender) ? named : sender_of_thread(engine);
 }
 
 int lii_is_sent_by(const li_queue_event *event, const li_id *id)
