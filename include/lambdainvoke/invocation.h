@@ -111,7 +111,8 @@ LI_API li_status li_invocation_retry_after(li_invocation *invocation, uint64_t d
 LI_API li_status li_invocation_no_retry(li_invocation *invocation);
 
 /* Run the event again after delay_ms, without using up an attempt. Call it, and then return LI_DONE or respond. The response is discarded,
- * and no destination gets a record. The maximum age still applies. A timeout, or a later call of the two functions above, undoes the snooze.
+ * and no destination gets a record. The maximum age still applies. A later call of the two functions above undoes the snooze.
+ * So does a timeout, unless the attempt lasts until its handler returns.
  * Errors: LI_E_STATE the invocation is not that of a queued event or of li_consume.
  * Threads: any, until the invocation is complete. */
 LI_API li_status li_invocation_snooze(li_invocation *invocation, uint64_t delay_ms);
