@@ -66,16 +66,19 @@ static void note_failing_message(lii_partition *queue, const li_item *item)
     queue->n_failing++;
 }
 
-/* Counts the different messages of a queue that have failed since its blockage began. */
+/* Counts the different messages of a queue that have failed since its blockage began. Withheld ones have not. */
 static void count_failing_messages(const lii_polled_batch *b, const lii_blockage *blockage)
 {
     lii_partition *queue = lii_partition_of(b->slot.partition);
 
     if (blockage->attempts == 0)
         queue->n_failing = 0;
-    for (size_t i = 0; i < b->n && queue->n_failing <= LII_FEW_BAD_RECORDS; i++)
-        if (b->n_done == 0 || b->failed[i])
+    for (size_t i = 0; i < b->n && queue->n_failing <= LII_FEW_BAD_RECORDS; i++) {
+        int is_unfinished = b->n_done == 0 || b->failed[i];
+
+        if (is_unfinished && !lii_mark_is_withheld(lii_mark_of(b, i)))
             note_failing_message(queue, b->items[i]);
+    }
 }
 
 /* Failures that are more than mapping.stall_ms apart do not add up. */

@@ -227,6 +227,17 @@ START_TEST(test_a_batch_that_waits_for_its_window_stays_hidden)
 }
 END_TEST
 
+START_TEST(test_one_bad_message_is_no_stall_however_many_wait_behind_it)
+{
+    t.failing = 'a';
+    begin_each(FIFO, 40, "abcdefgh");
+    for (int i = 0; i < 40; i++) {
+        advance_s(&w, TIMEOUT_S);
+        MUST(li_engine_check_backends(w.engine, &err));
+    }
+}
+END_TEST
+
 START_TEST(test_other_engines_give_a_batch_one_timeout_as_lambda_does)
 {
     world_free(&w);
@@ -260,6 +271,7 @@ Suite *suite_records_results(void)
     tcase_add_test(c, test_a_batch_that_fails_before_its_first_record_uses_its_receives);
     tcase_add_loop_test(c, test_a_drain_still_starts_the_records_of_a_source_in_memory, 0, N_KINDS);
     tcase_add_test(c, test_a_batch_that_waits_for_its_window_stays_hidden);
+    tcase_add_test(c, test_one_bad_message_is_no_stall_however_many_wait_behind_it);
     tcase_add_test(c, test_other_engines_give_a_batch_one_timeout_as_lambda_does);
     suite_add_tcase(suite, c);
     return suite;
