@@ -1,5 +1,6 @@
 /* test_records_results.c - each record of a batch has its own result and timeout in a job queue (ESM-365..367), on a virtual
  * clock. test_postgres_records.c has the real clock and the shutdowns, and test_aws_records.c has SQS. */
+#include <lambdainvoke/consume.h>
 #include <lambdainvoke/jobs.h>
 
 #include "support/lettered.h"
@@ -238,6 +239,29 @@ START_TEST(test_one_bad_message_is_no_stall_however_many_wait_behind_it)
 }
 END_TEST
 
+static int32_t snooze_late(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    (void)user;
+    if (count_runs(note_letter(record)) > 1)
+        return LI_DONE;
+    li_invocation_simulate(invocation, (TIMEOUT_S + 1) * LI_SECOND_NS);
+    li_invocation_snooze(invocation, 1000);
+    return LI_FAILED;
+}
+
+START_TEST(test_the_late_snooze_of_a_consumer_uses_no_attempt)
+{
+    li_consume_options options = LI_CONSUME_OPTIONS_INIT;
+
+    options.timeout_ms = TIMEOUT_S * 1000;
+    add_source(STANDARD, 10, TIMEOUT_S * 1000);
+    MUST(li_consume(w.engine, NULL, NULL, "orders", snooze_late, &options, NULL, &err));
+    send_letters("a");
+    check_end("aa", 0);
+    ck_assert_uint_eq(shop.attempts[0], 1);
+}
+END_TEST
+
 START_TEST(test_other_engines_give_a_batch_one_timeout_as_lambda_does)
 {
     world_free(&w);
@@ -272,6 +296,7 @@ Suite *suite_records_results(void)
     tcase_add_loop_test(c, test_a_drain_still_starts_the_records_of_a_source_in_memory, 0, N_KINDS);
     tcase_add_test(c, test_a_batch_that_waits_for_its_window_stays_hidden);
     tcase_add_test(c, test_one_bad_message_is_no_stall_however_many_wait_behind_it);
+    tcase_add_test(c, test_the_late_snooze_of_a_consumer_uses_no_attempt);
     tcase_add_test(c, test_other_engines_give_a_batch_one_timeout_as_lambda_does);
     suite_add_tcase(suite, c);
     return suite;
