@@ -149,7 +149,7 @@ typedef struct lii_polled_batch {
     char version[24];
     int32_t is_repeated;      /* the explorer has delivered it a second time */
     size_t n_done;            /* records of this slot that succeeded */
-    int32_t is_withheld;      /* the first record of this slot did not start, so it uses no attempt */
+    size_t n_unstarted;       /* the last records of this slot, from its first withheld one; they use no attempt */
     size_t n_all_done;        /* records of the whole batch that succeeded */
     size_t n_withheld;        /* records of the whole batch that did not start */
     atomic_int must_end;      /* marks.c: its handler is to start no further record */

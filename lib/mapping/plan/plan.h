@@ -296,6 +296,9 @@ lii_plan_partition *lii_plan_remove(lii_plan *plan);
 /* The first n_done records of the batch succeeded. is_error: the function itself failed. For a queue, the whole batch
  * is finished in any case, and after a failure so are the other records of the slot. */
 void lii_plan_answered(lii_plan *plan, lii_plan_slot *slot, size_t n_done, int is_error, uint64_t now_ms);
+/* Before lii_plan_answered: the last n records of a stream's batch, which has more, have not started. They become a later
+ * batch with attempts of its own. */
+void lii_plan_set_aside(lii_plan_slot *slot, size_t n);
 /* A record of a stream's running batch has succeeded, as have all before it in the slot, so the checkpoint may pass it. The
  * result must count it, and the caller keeps its memory until then. */
 void lii_plan_finished_early(lii_plan *plan, lii_plan_slot *slot, lii_plan_record *record);

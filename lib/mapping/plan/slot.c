@@ -145,6 +145,21 @@ static void take_result(lii_plan *p, lii_plan_slot *slot, size_t n_done, int is_
     }
 }
 
+/* If the slot has no room for another part, the records join the next one, which has used no attempt either. */
+void lii_plan_set_aside(lii_plan_slot *slot, size_t n)
+{
+    lii_plan_part *part = &slot->parts[slot->n_parts - 1];
+
+    LII_ASSERT(n > 0 && n < part->n);
+    part->n -= (uint32_t)n;
+    if (slot->n_parts == LII_PARTS_MOST) {
+        slot->parts[slot->n_parts - 2].n += (uint32_t)n;
+        return;
+    }
+    slot->parts[slot->n_parts++] = *part;
+    *part = (lii_plan_part){ .n = (uint32_t)n };
+}
+
 void lii_plan_finished_early(lii_plan *p, lii_plan_slot *slot, lii_plan_record *r)
 {
     LII_ASSERT(slot->state == LII_BATCH_RUNS || slot->state == LII_BATCH_JOINS);

@@ -341,6 +341,22 @@ static void set_in_flight(lii_polled_batch *b, int is_in_flight)
     pthread_mutex_unlock(&m->registry->lock);
 }
 
+/* The records of a stream that have not started use no attempt, and are not discarded with a failed one. */
+static void report_answer(const lii_polled_batch *b, lii_plan_slot *slot, uint64_t now_ms)
+{
+    lii_plan *plan = &b->poller->plan;
+    size_t n_done = lii_batch_of(slot)->n_done;
+    size_t n_unstarted = plan->options.is_queue ? 0 : lii_batch_of(slot)->n_unstarted;
+
+    if (n_unstarted > 0 && n_unstarted == slot->n_joined) {
+        lii_plan_withdrawn(plan, slot);
+        return;
+    }
+    if (n_unstarted > 0 && n_done + n_unstarted < slot->n_joined)
+        lii_plan_set_aside(slot, n_unstarted);
+    lii_plan_answered(plan, slot, n_done, b->function_error != LI_FUNCTION_ERROR_NONE, now_ms);
+}
+
 /* Reports the result to the plan, for each slot of the batch. Any of these slots may begin the retry, so all get the
  * details. */
 static void conclude(lii_polled_batch *b, int is_refused, uint64_t now_ms)
@@ -364,10 +380,8 @@ static void conclude(lii_polled_batch *b, int is_refused, uint64_t now_ms)
             lii_plan_refused(plan, slot, now_ms);
         else if (b->reason)
             lii_plan_discarded(plan, slot);
-        else if (other->is_withheld && !b->poller->options.is_queue)
-            lii_plan_withdrawn(plan, slot);
         else
-            lii_plan_answered(plan, slot, other->n_done, b->function_error != LI_FUNCTION_ERROR_NONE, now_ms);
+            report_answer(b, slot, now_ms);
     }
     lii_marks_release(b);
 }

@@ -204,6 +204,15 @@ static uint32_t heeded_response_types(const li_mapping *m)
     return m->info.response_types;
 }
 
+/* Of the n records from index at, counts the first withheld one and all after it. */
+static size_t count_unstarted(const lii_polled_batch *b, size_t at, size_t n)
+{
+    for (size_t i = 0; b->marks && i < n; i++)
+        if (lii_mark_is_withheld(lii_mark_of(b, at + i)))
+            return n - i;
+    return 0;
+}
+
 /* Sets how many records of each slot have succeeded. */
 static void read_result(lii_polled_batch *b, const li_invoke_result *result)
 {
@@ -228,7 +237,7 @@ static void read_result(lii_polled_batch *b, const li_invoke_result *result)
             memset(b->failed + at, is_failed, slot->n_joined);
         if (b->marks)
             n = lii_marks_correct(b, at, slot->n_joined);
-        lii_batch_of(slot)->is_withheld = lii_mark_is_withheld(lii_mark_of(b, at));
+        lii_batch_of(slot)->n_unstarted = count_unstarted(b, at, slot->n_joined);
         lii_batch_of(slot)->n_done = n;
         b->n_all_done += n;
     }
@@ -279,7 +288,7 @@ void lii_response_read(lii_polled_batch *b, li_status status, const li_invoke_re
 
     for (slot = b->first; slot; slot = slot->joined) {
         lii_batch_of(slot)->n_done = 0;
-        lii_batch_of(slot)->is_withheld = 0;
+        lii_batch_of(slot)->n_unstarted = 0;
     }
     b->n_all_done = 0;
     b->n_withheld = 0;

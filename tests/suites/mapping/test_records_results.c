@@ -262,6 +262,44 @@ START_TEST(test_the_late_snooze_of_a_consumer_uses_no_attempt)
 }
 END_TEST
 
+START_TEST(test_a_stream_does_not_discard_the_records_behind_a_bad_one)
+{
+    t.failing = 'b';
+    shop.spec.max_attempts = 2;
+    shop.spec.is_halving = _i >= 2;
+    begin_each(STREAM + _i % 2, 0, "abcde");
+    check_end("abbbcde", 0);
+    ck_assert_uint_eq(shop.attempts['c' - 'a'], 1);
+}
+END_TEST
+
+/* Each attempt gets one record less, and then fails. */
+static int32_t loop_ever_shorter(li_invocation *invocation, void *environment, void *user)
+{
+    const li_batch_record *record;
+    size_t n;
+
+    (void)environment;
+    (void)user;
+    li_batch_read(invocation, &n, NULL);
+    while ((record = li_batch_next(invocation)) != NULL) {
+        if (n == 1 || count_runs('a') > 0)
+            note_letter(record);
+        else if (record->index + 2 == n)
+            li_invocation_simulate(invocation, (TIMEOUT_S + 1) * LI_SECOND_NS);
+    }
+    return count_runs('a') > 0 ? LI_DONE : LI_FAILED;
+}
+
+START_TEST(test_a_batch_may_be_split_more_often_than_a_slot_has_parts)
+{
+    MUST(li_function_add(w.engine, "ship", loop_ever_shorter, NULL, &err));
+    shop.spec.max_attempts = 100;
+    begin(STREAM, 0, "abcdefghijklmnopqrst");
+    check_end("abcdefghijklmnopqrst", 0);
+}
+END_TEST
+
 START_TEST(test_other_engines_give_a_batch_one_timeout_as_lambda_does)
 {
     world_free(&w);
@@ -297,6 +335,8 @@ Suite *suite_records_results(void)
     tcase_add_test(c, test_a_batch_that_waits_for_its_window_stays_hidden);
     tcase_add_test(c, test_one_bad_message_is_no_stall_however_many_wait_behind_it);
     tcase_add_test(c, test_the_late_snooze_of_a_consumer_uses_no_attempt);
+    tcase_add_loop_test(c, test_a_stream_does_not_discard_the_records_behind_a_bad_one, 0, 4);
+    tcase_add_test(c, test_a_batch_may_be_split_more_often_than_a_slot_has_parts);
     tcase_add_test(c, test_other_engines_give_a_batch_one_timeout_as_lambda_does);
     suite_add_tcase(suite, c);
     return suite;
