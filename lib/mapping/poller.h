@@ -350,7 +350,8 @@ typedef struct lii_hold_rule {
 } lii_hold_rule;
 lii_hold_rule lii_hold_rule_at(const lii_poller *poller, uint64_t now_ms);
 int lii_hold_can_extend(const lii_poller *poller);
-uint64_t lii_hold_blocked_ms(const lii_poller *poller);    /* how long a handler can keep the turn from running */
+int lii_hold_can_block(const lii_poller *poller);          /* a handler can keep the turn from running; any thread */
+uint64_t lii_hold_blocked_ms(const lii_poller *poller);    /* for how long, or 0 */
 uint64_t lii_hold_visibility_ms(const lii_poller *poller); /* the queue's own visibility timeout; UINT64_MAX: unknown */
 int lii_hold_applies(const lii_poller *poller);            /* to its batches; the next two need that */
 void lii_hold_fetched(const lii_partition *queue, lii_fetched *fetched, uint64_t now_ms);

@@ -63,6 +63,18 @@ static void fail_task(lii_records_loan *loan, size_t index, const char *error)
     task->result.retry_after_ms = wish_ms == LII_RETRY_SNOOZE ? loan->base.snooze_ms : wish_ms;
 }
 
+/* Each record of li_batch_each has the whole timeout. If the call blocks the mapping's turn, the messages are hidden for
+ * only one timeout and a margin, so the call must end soon. */
+static uint64_t latest_start_ms(const lii_consumer *c)
+{
+    enum { MARGIN_MS = 10000 }; /* less than hold.c leaves at any time */
+    uint64_t timeout_ms = c->settings->options.timeout_ms;
+
+    if (!lii_hold_can_block(c->poller))
+        return UINT64_MAX;
+    return lii_engine_steady_ms(c->poller->engine) + (timeout_ms < MARGIN_MS ? timeout_ms : MARGIN_MS);
+}
+
 /* The failure of a single record is that of its invocation, so it needs only the ordinary loan. */
 void lii_call_lend(lii_task_call *call, lii_task *first)
 {
@@ -83,6 +95,7 @@ void lii_call_lend(lii_task_call *call, lii_task *first)
         return;
     call->loan.records.read = read_tasks;
     call->loan.records.fail = fail_task;
+    call->loan.records.start_by_ms = latest_start_ms(call->consumer);
 }
 
 /* ---- the result of the whole call, which replaces those of single records unless it is a success */

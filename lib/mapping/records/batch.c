@@ -23,6 +23,7 @@ typedef struct batch_state {
     int fails_whole;    /* a record has failed that no partial batch response can name */
     int has_marks;      /* its loan had them at the first read */
     int has_started;    /* a loop has got a record */
+    int is_each;        /* that loop is li_batch_each, which restarts the timeout */
     size_t next;        /* the index at which li_batch_next goes on */
     char *message;      /* why reading or the first record has failed; may be NULL */
     lii_table failures; /* the earliest failed record of each partition or FIFO group */
@@ -264,6 +265,20 @@ static void tell_mapping(li_invocation *invocation, const char *message, int has
     lii_loan_unlock(invocation);
 }
 
+/* A consumer hears of each failure at once, because each has its own error and retry. */
+static void tell_consumer(const batch_state *b, li_invocation *invocation, const li_batch_record *record,
+                          const char *error)
+{
+    lii_records_loan *loan;
+
+    if (b->records.report != LII_REPORT_LOAN || !record || record->index >= b->records.n)
+        return;
+    loan = lock_records_loan(invocation);
+    if (loan)
+        loan->fail(loan, record->index, error);
+    lii_loan_unlock(invocation);
+}
+
 /* A consumer must not acknowledge the records that a loop has not reached, whatever the handler responds. */
 static void guard_loop(const batch_state *b, li_invocation *invocation)
 {
@@ -279,12 +294,9 @@ static void guard_loop(const batch_state *b, li_invocation *invocation)
  * record is exempt from that, or a slow handler would never get any. */
 static int may_go_on(const batch_state *b, li_invocation *invocation)
 {
-    int is_consumed = b->records.report == LII_REPORT_LOAN;
-    int has_own_results = b->has_marks || (is_consumed && lii_engine_keeps_work(li_invocation_get_engine(invocation)));
-
     if (lii_invocation_goes_on(invocation))
         return 0;
-    if (has_own_results && b->has_started && li_invocation_remaining_ms(invocation) == 0)
+    if (b->has_marks && b->has_started && li_invocation_remaining_ms(invocation) == 0)
         return 0;
     return !b->has_marks || mapping_goes_on(b, invocation);
 }
@@ -312,6 +324,34 @@ static const li_batch_record *next_marked_record(batch_state *b, li_invocation *
     return record;
 }
 
+/* In an engine that keeps work, a consumer's loop ends at its timeout or a shutdown. It always gets its first record,
+ * because a consumer makes calls during a shutdown to fill the gaps of a partition. */
+static int consumer_ends_loop(const batch_state *b, li_invocation *invocation)
+{
+    const li_engine *engine = li_invocation_get_engine(invocation);
+    const lii_records_loan *loan;
+    int is_stopping, is_late;
+
+    if (b->records.report != LII_REPORT_LOAN || !b->has_started || !lii_engine_keeps_work(engine))
+        return 0;
+    if (li_invocation_remaining_ms(invocation) == 0)
+        return 1;
+    loan = lock_records_loan(invocation);
+    is_stopping = loan && !lii_engine_starts_work(engine, loan->is_volatile);
+    is_late = loan && b->is_each && lii_engine_steady_ms(engine) >= loan->start_by_ms;
+    lii_loan_unlock(invocation);
+    return is_stopping || is_late;
+}
+
+/* The consumer hears of it at once, so that the other records count even without li_batch_respond. */
+static void leave_rest_to_consumer(batch_state *b, li_invocation *invocation)
+{
+    const li_batch_record *record;
+
+    while ((record = next_record(b)) != NULL)
+        tell_consumer(b, invocation, record, NULL);
+}
+
 const li_batch_record *li_batch_next(li_invocation *invocation)
 {
     batch_state *b = batch_state_of(invocation);
@@ -319,6 +359,8 @@ const li_batch_record *li_batch_next(li_invocation *invocation)
 
     if (b->has_marks)
         record = next_marked_record(b, invocation);
+    else if (consumer_ends_loop(b, invocation))
+        leave_rest_to_consumer(b, invocation);
     else if (may_go_on(b, invocation))
         record = next_record(b);
     if (record)
@@ -357,20 +399,6 @@ void lii_error_message(li_slice document, char *text, size_t size)
         lii_json_text_shorten(message, text, size);
     if (!text[0])
         lii_utf8_shorten(document.ptr, document.len, text, size);
-}
-
-/* A consumer hears of each failure at once, because each has its own error and retry. */
-static void tell_consumer(const batch_state *b, li_invocation *invocation, const li_batch_record *record,
-                          const char *error)
-{
-    lii_records_loan *loan;
-
-    if (b->records.report != LII_REPORT_LOAN || !record || record->index >= b->records.n)
-        return;
-    loan = lock_records_loan(invocation);
-    if (loan)
-        loan->fail(loan, record->index, error);
-    lii_loan_unlock(invocation);
 }
 
 /* A partial batch response does not say why a record has failed, so a test's timeline does, or the log on Lambda. */
@@ -573,6 +601,7 @@ static int32_t handle_records(li_invocation *invocation, li_record_handler handl
     int may_be_pending = b->records.n == 1;
     const li_batch_record *record;
 
+    b->is_each = 1;
     withhold(b, invocation, b->next, b->records.n); /* until they start, so that the marks are right at any time */
     restart_timeout(b, invocation, NULL);
     while ((record = start_record(b, invocation)) != NULL) {

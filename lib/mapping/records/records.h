@@ -65,13 +65,14 @@ typedef struct lii_records_loan {
     /* With LII_REPORT_LOAN, under the loan's lock: a record has failed with the loan's retry_after_ms. error is NULL if the
      * handler has not reached it. */
     void (*fail)(struct lii_records_loan *loan, size_t index, const char *error);
-    /* A lii_batch_mark for each record, or NULL if they share the result of the invocation. The next four are set with it. */
+    /* A lii_batch_mark for each record, or NULL if they share the result of the invocation. The next three are set with it. */
     atomic_uchar *marks;
     const atomic_ullong *hidden_until_ms; /* when the first of the messages becomes visible again; NULL: never */
     const atomic_int *must_end;           /* the mapping no longer reads their source or partition */
-    int is_volatile;                      /* as for lii_engine_starts_work */
     /* Extends the visibility timeouts between two records, without the loan's lock. NULL: another thread does that. */
     void (*extend)(void *lender, li_invocation *invocation);
+    int is_volatile;      /* as for lii_engine_starts_work */
+    uint64_t start_by_ms; /* with LII_REPORT_LOAN: li_batch_each starts no further record from this steady time on */
     char error[256];    /* why the first record has failed, for the mapping's log and figures */
     int has_unreported; /* a record has failed that no response names, so a success must not count */
 } lii_records_loan;

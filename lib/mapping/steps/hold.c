@@ -22,11 +22,16 @@ int lii_hold_can_extend(const lii_poller *p)
 }
 
 /* Without the spare thread, a running handler can keep the mapping from extending anything. */
-uint64_t lii_hold_blocked_ms(const lii_poller *p)
+int lii_hold_can_block(const lii_poller *p)
 {
     int has_spare = lii_engine_is_threaded(p->engine) && p->mapping->timer.urgency;
 
-    return has_spare || !p->mapping->registry->is_real_time ? 0 : p->timeout_ms;
+    return !has_spare && p->mapping->registry->is_real_time;
+}
+
+uint64_t lii_hold_blocked_ms(const lii_poller *p)
+{
+    return lii_hold_can_block(p) ? p->timeout_ms : 0;
 }
 
 lii_hold_rule lii_hold_rule_at(const lii_poller *p, uint64_t now_ms)

@@ -186,6 +186,7 @@ void lii_lend(lii_batch_loan *loan, const lii_partition *partition, uint32_t att
     loan->records.discard_result = discard_loan_result;
     loan->records.marks = NULL;
     loan->records.extend = NULL;
+    loan->records.is_volatile = m->is_volatile;
     loan->records.error[0] = '\0';
     loan->records.has_unreported = 0;
     loan->partition = partition;
@@ -221,7 +222,6 @@ void lii_lend_marks(lii_polled_batch *b)
     loan->marks = b->marks;
     loan->hidden_until_ms = p->options.is_scaled ? &b->until_ms : NULL;
     loan->must_end = &b->must_end;
-    loan->is_volatile = p->mapping->is_volatile;
     if (b->blocks_turn)
         loan->extend = extend_on_handler_thread;
 }

@@ -1,5 +1,6 @@
 /* test_postgres_records.c - a finished record stays finished when its batch meets a shutdown or a short visibility
  * timeout (ESM-365..368), on a real clock. Each test runs on PostgreSQL and SQLite, and some also in memory. */
+#include <lambdainvoke/consume.h>
 #include <lambdainvoke/jobs.h>
 #include <lambdainvoke/postgres.h>
 #include <stdatomic.h>
@@ -19,7 +20,7 @@ static const struct {
     int storage, kind;
 } cases[] = { { POSTGRES, STANDARD }, { POSTGRES, FIFO },   { SQLITE, STANDARD }, { SQLITE, FIFO },
               { SQLITE, STREAM },     { MEMORY, STANDARD }, { MEMORY, FIFO },     { MEMORY, STREAM } };
-enum { N_STORED_CASES = 5, N_CASES = sizeof cases / sizeof cases[0] };
+enum { N_STORED_QUEUES = 4, N_STORED_CASES = 5, N_CASES = sizeof cases / sizeof cases[0] };
 
 static pg_server server;
 static atomic_int is_released;
@@ -57,8 +58,7 @@ static int32_t each(li_invocation *invocation, void *environment, void *user)
     return li_batch_each(invocation, ship, user);
 }
 
-/* One receive is all that a message has, so any that is wasted shows. */
-static void open_shop(int test_case, li_handler handler, uint32_t timeout_ms)
+static void open_engine(int test_case)
 {
     static const li_logger silent = { NULL, NULL };
     int storage = cases[test_case].storage;
@@ -69,6 +69,12 @@ static void open_shop(int test_case, li_handler handler, uint32_t timeout_ms)
         MUST(li_jobs_open(&shop.engine, li_part_sqlite(), file_of(0, ""), &silent, NULL, &err));
     else
         MUST(li_jobs_open(&shop.engine, NULL, NULL, &silent, NULL, &err));
+}
+
+/* One receive is all that a message has, so any that is wasted shows. */
+static void open_shop(int test_case, li_handler handler, uint32_t timeout_ms)
+{
+    open_engine(test_case);
     MUST(li_function_add(shop.engine, "ship", handler, NULL, &err));
     add_source(cases[test_case].kind, 1, timeout_ms);
     map_source(timeout_ms);
@@ -236,6 +242,57 @@ START_TEST(test_esm_366_a_batch_outlasts_the_timeout_and_the_visibility_timeout)
 }
 END_TEST
 
+/* One of the handlers is NULL. */
+static void open_consumer(int test_case, li_record_handler handler, li_handler batch_handler, uint32_t timeout_ms)
+{
+    li_consume_options options = LI_CONSUME_OPTIONS_INIT;
+
+    options.batch_size = 5;
+    options.batch_wait_ms = 100;
+    options.batch_handler = batch_handler;
+    options.parallel = 1;
+    options.timeout_ms = timeout_ms;
+    open_engine(test_case);
+    add_source(cases[test_case].kind, 10, LONG_MS);
+    MUST(li_consume(shop.engine, NULL, NULL, li_local_queue_get_name(shop.queue), handler, &options, NULL, &err));
+}
+
+START_TEST(test_the_batch_of_a_consumer_starts_no_record_in_a_shutdown)
+{
+    int test_case = _i % N_STORED_QUEUES;
+    int has_loop = _i >= N_STORED_QUEUES;
+
+    open_consumer(test_case, has_loop ? NULL : ship, has_loop ? loop : NULL, LONG_MS);
+    start_until_c_blocks();
+    li_engine_drain(shop.engine);
+    is_released = 1;
+    MUST(li_engine_shutdown(shop.engine, 0, NULL, &err));
+    ck_assert_str_eq(shop.seen, "abc");
+    MUST(li_engine_free(shop.engine));
+    check_next_run(test_case, "de");
+}
+END_TEST
+
+static int32_t ship_early_in_batch(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    ck_assert_uint_lt(record->index, 3);
+    return ship(invocation, record, user);
+}
+
+/* The visibility timeouts are extended only between its calls. */
+START_TEST(test_a_consumer_without_workers_ends_a_slow_batch_early)
+{
+    takes_ms = 400;
+    open_consumer(_i, ship_early_in_batch, NULL, 1000);
+    send_letters("abcde");
+    WAIT_WHILE(li_local_queue_count(shop.queue) > 0) {
+        MUST(li_engine_step(shop.engine, NULL));
+        poll(NULL, 0, 5);
+    }
+    check_runs("abcde");
+}
+END_TEST
+
 static void set_up(void)
 {
     pg_ask(&server, "SET client_min_messages = error; DROP SCHEMA IF EXISTS lambdainvoke CASCADE");
@@ -272,6 +329,8 @@ Suite *suite_postgres_records(void)
                         N_STORED_CASES);
     tcase_add_loop_test(c, test_a_slow_batch_settles_its_finished_records_while_it_runs, 0, N_CASES);
     tcase_add_loop_test(c, test_esm_366_a_batch_outlasts_the_timeout_and_the_visibility_timeout, 0, N_CASES);
+    tcase_add_loop_test(c, test_the_batch_of_a_consumer_starts_no_record_in_a_shutdown, 0, 2 * N_STORED_QUEUES);
+    tcase_add_loop_test(c, test_a_consumer_without_workers_ends_a_slow_batch_early, 2, N_STORED_QUEUES);
     tcase_add_loop_test(c, test_a_pause_ends_a_slow_batch_after_its_running_record, N_STORED_CASES, N_CASES);
     suite_add_tcase(suite, c);
     c = tcase_create("virtual clock");
