@@ -136,6 +136,7 @@ static void registry_free(void *registry)
     size_t i;
 
     for (m = r->made; m; m = m->next_made) {
+        lii_timer_cancel(m->engine, &m->probe);
         lii_timer_cancel(m->engine, &m->timer);
         close_source(m);
     }
@@ -240,6 +241,8 @@ li_mapping *lii_mapping_take(lii_mappings *r)
         m->engine = r->engine;
         m->timer.run = lii_mapping_poll;
         m->timer.user = m;
+        m->probe.run = lii_busy_probe;
+        m->probe.user = m;
         m->timer.urgency = LII_URGENT_SOURCE;
         pthread_mutex_init(&m->turn_lock, NULL);
         lii_mapping_host(m);

@@ -86,6 +86,7 @@ struct li_mapping {
         int32_t woken;                 /* poller.c: how its timer was made due since it last ran; 0: it was not */
         int32_t wants_worker;          /* a batch waits until fewer of its batches are queued for a worker */
         uint32_t n_queued;             /* those batches */
+        int32_t has_worker;            /* probe has run since it was last set */
         int32_t is_offered;            /* offer is listed */
         int32_t is_again;              /* and another turn must follow */
         int32_t is_ready, has_partitions, has_revoked;     /* events that the source has posted */
@@ -105,6 +106,7 @@ struct li_mapping {
     } locked;
     pthread_mutex_t turn_lock;         /* held during a turn, and while a handler's thread encodes an event; before the registry's locks */
     lii_timer timer;
+    lii_timer probe;                   /* steps/busy.c: it runs when a worker is free */
     lii_pacer pacer;                   /* of a consumer */
     lii_offer offer;                   /* engine.lock: in poll mode, while a batch could start */
     lii_outage outage;                 /* of its source */
@@ -223,6 +225,7 @@ void lii_poller_close(li_mapping *mapping);             /* closes the source, to
 
 /* ---- poller.c */
 void lii_mapping_poll(lii_timer *timer);
+void lii_busy_probe(lii_timer *timer); /* steps/busy.c: the function of li_mapping.probe */
 li_status lii_mapping_wake_locked(li_mapping *mapping); /* LI_E_NOMEM: it was not woken */
 li_status lii_mapping_hurry_locked(li_mapping *mapping); /* the same, but its turn comes before other due work */
 void lii_mapping_wake(li_mapping *mapping);             /* with no lock held, because it polls right here when out of memory */

@@ -81,6 +81,13 @@ typedef struct lii_failures {
     uint64_t n_given_up; /* discarded batches, or a consumer's dead letters */
 } lii_failures;
 
+/* The state of busy.c. */
+typedef struct lii_busy {
+    uint64_t until_ms;  /* the mapping is throttled until then at least; 0: it is not */
+    uint64_t probed_ms; /* since when its probe has waited for a worker; 0: it has got one */
+    uint64_t look_ms;   /* when the queued batches are next looked at */
+} lii_busy;
+
 /* The figures of li_partition_progress. */
 typedef struct lii_figures {
     int64_t lag;
@@ -221,6 +228,7 @@ struct lii_poller {
     li_function *pulled;                        /* in poll mode, the function whose batches need a caller; or NULL */
     uint64_t progress_ms;                       /* when any partition last finished a record */
     lii_failures failures;
+    lii_busy busy;
     uint64_t paused_ms;                      /* when it was last paused */
     uint64_t limited_ms;                     /* until when its rate limit has made it wait */
     uint64_t figures_ms;                     /* when a turn next updates the figures; 0: none has yet */
@@ -375,6 +383,14 @@ uint32_t lii_queued_room(lii_poller *poller); /* how many more batches may be qu
 void lii_queued_await(lii_poller *poller);    /* the mapping gets a turn when there is room */
 void lii_queued_withdraw(lii_poller *poller,
                          uint64_t now_ms); /* those of revoked partitions, or all if none may begin */
+void lii_queued_withdraw_all(lii_poller *poller, uint64_t now_ms);
+int lii_queued_has_any(const lii_poller *poller);
+uint64_t lii_queued_oldest_ms(const lii_poller *poller); /* since when the first has waited; UINT64_MAX: none waits */
+
+/* ---- busy.c: returns the messages that get no worker, and then fetches only for a free one */
+int lii_busy_applies(const lii_poller *poller);                  /* the next two need that */
+void lii_busy_begin_turn(lii_poller *poller, uint64_t now_ms);   /* sets plan.n_startable */
+uint64_t lii_busy_end_turn(lii_poller *poller, uint64_t now_ms); /* returns when it needs the next, or UINT64_MAX */
 
 /* ---- figures.c: where each partition is, and what blocks it */
 void lii_figures_note_fetch(lii_partition *partition, uint64_t now_ms); /* before the plan gets the records */

@@ -333,11 +333,11 @@ static int partition_next(lii_plan *p, lii_plan_partition *partition, uint64_t n
         return partition->owes_stop && tell_stop(partition, a);
     if ((is_leaving || p->is_held) && p->options.keys && lii_keyed_wind_down(p, partition, now_ms, a))
         return 1;
-    if ((is_leaving || p->is_held) && p->options.is_scaled && lii_plan_queue_give_back(partition, a))
+    if ((is_leaving || p->is_held || p->is_shedding) && p->options.is_scaled && lii_plan_queue_give_back(partition, a))
         return 1;
     if (is_leaving)
         return stop(p, partition, now_ms, a);
-    if (!partition->has_position || p->is_held)
+    if (!partition->has_position || p->is_held || p->is_shedding)
         return 0;
     if (p->options.keys)
         return lii_keyed_next(p, partition, now_ms, a);

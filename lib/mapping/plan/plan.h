@@ -224,6 +224,7 @@ typedef struct lii_plan {
     int32_t is_wanted;    /* set by the caller. 0: running batches end, and then the partitions are stopped (ESM-24) */
     /* set by the caller: nothing is fetched or invoked, and a scaled queue gets its messages back (ESM-211) */
     int32_t is_held;
+    int32_t is_shedding;  /* set by the caller: a scaled queue gets back the messages that do not run */
     int32_t lacks_caller; /* set by the poller: in poll mode, nobody would take a batch, so none is invoked */
     int32_t wants_caller; /* that has kept a batch from starting; the poller clears it */
     int32_t is_full;      /* LII_FULL_*: whether the records of all partitions together fill a batch */

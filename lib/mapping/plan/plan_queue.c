@@ -79,6 +79,8 @@ static int start_batch(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms, 
     from->since_ms = now_ms;
     lii_slot_cut(p, from);
     p->n_batches++;
+    if (p->n_startable != UINT32_MAX)
+        p->n_startable--;
     return lii_slot_invoke(p, slot, a);
 }
 
@@ -117,6 +119,8 @@ int lii_plan_queue_next(lii_plan *p, lii_plan_partition *queue, uint64_t now_ms,
         }
     if (gathering->first && lii_slot_expire(gathering, now_ms, a))
         return 1;
+    if (room > p->n_startable)
+        room = p->n_startable;
     if (room == 0)
         return 0;
     is_due = gathering->first &&

@@ -537,6 +537,8 @@ void lii_batch_begin(const lii_action *a, uint64_t now_ms)
         lii_settle_extend_batch(b, now_ms);
     if (p->pulled && !b->reason)
         invoke(b); /* its caller is on this thread */
+    else if (p->busy.until_ms != 0)
+        start(b, 1); /* before other work, because its probe has waited for a worker already */
     else
         start(b, lii_engine_now_ns(p->engine) + delay_ms * LI_MS_NS);
 }

@@ -1,6 +1,6 @@
 /* queued.c - the batches that the plan has chosen, and that wait for a worker. A stream queues at most one for each worker.
  * A shutdown, a revocation or a disabled mapping takes them back, so that only running handlers are waited for.
- * poller.c and invoke.c call it.
+ * batches.c, busy.c and invoke.c call it.
  *
  * None of this applies on a virtual clock, where handlers take no time, or to records in memory, which a shutdown would lose. */
 #include "mapping/poller.h"
@@ -96,6 +96,14 @@ static int withdraw(lii_polled_batch *b, int is_all)
     return is_withdrawn;
 }
 
+static void withdraw_batches(lii_poller *p, int is_all, uint64_t now_ms)
+{
+    for (lii_plan_partition *each = p->plan.first; each; each = each->next)
+        for (lii_polled_batch *b = lii_partition_of(each)->batches; b; b = b->next)
+            if (b->slot.state == LII_BATCH_RUNS && withdraw(b, is_all))
+                lii_batch_end(b, now_ms);
+}
+
 void lii_queued_withdraw(lii_poller *p, uint64_t now_ms)
 {
     int is_all = p->plan.is_held || !p->plan.is_wanted;
@@ -103,8 +111,34 @@ void lii_queued_withdraw(lii_poller *p, uint64_t now_ms)
     if (!applies(p->mapping) || !(is_all || p->has_revoked))
         return;
     p->has_revoked = 0;
+    withdraw_batches(p, is_all, now_ms);
+}
+
+void lii_queued_withdraw_all(lii_poller *p, uint64_t now_ms)
+{
+    withdraw_batches(p, 1, now_ms);
+}
+
+int lii_queued_has_any(const lii_poller *p)
+{
+    li_mapping *m = p->mapping;
+    int has_any;
+
+    pthread_mutex_lock(&m->registry->lock);
+    has_any = m->locked.n_queued > 0;
+    pthread_mutex_unlock(&m->registry->lock);
+    return has_any;
+}
+
+uint64_t lii_queued_oldest_ms(const lii_poller *p)
+{
+    uint64_t oldest_ms = UINT64_MAX;
+
+    pthread_mutex_lock(&p->mapping->registry->lock);
     for (lii_plan_partition *each = p->plan.first; each; each = each->next)
-        for (lii_polled_batch *b = lii_partition_of(each)->batches; b; b = b->next)
-            if (b->slot.state == LII_BATCH_RUNS && withdraw(b, is_all))
-                lii_batch_end(b, now_ms);
+        for (const lii_polled_batch *b = lii_partition_of(each)->batches; b; b = b->next)
+            if (b->is_queued && b->begun_ms < oldest_ms)
+                oldest_ms = b->begun_ms;
+    pthread_mutex_unlock(&p->mapping->registry->lock);
+    return oldest_ms;
 }

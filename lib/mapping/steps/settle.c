@@ -473,12 +473,13 @@ static void list_slot(const lii_polled_batch *b, lii_buf *list)
         lii_source_local_list(&b->poller->mapping->source, &lii_record_of(r)->item, 1, list);
 }
 
-/* A pause does not use up a receive either. */
+/* Nor does a pause or a lack of workers use up a receive. */
 void lii_settle_give_back(const lii_polled_batch *b)
 {
+    const lii_poller *p = b->poller;
     lii_buf list;
 
-    if ((b->poller->is_stopping || b->poller->plan.is_paused) && b->poller->mapping->is_local) {
+    if ((p->is_stopping || p->plan.is_paused || p->plan.is_shedding) && p->mapping->is_local) {
         lii_buf_init(&list, b->poller->allocator);
         list_slot(b, &list);
         lii_source_local_uncount(&list);

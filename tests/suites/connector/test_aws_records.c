@@ -2,6 +2,7 @@
  * long as it has the permission (ESM-366). */
 #include <lambdainvoke/aws.h>
 #include <lambdainvoke/jobs.h>
+#include <stdatomic.h>
 
 #include "support/fake_aws.h"
 #include "support/lettered.h"
@@ -22,7 +23,8 @@ static int32_t ship(li_invocation *invocation, const li_batch_record *record, vo
     return note_letter(record) == 'c' ? LI_FAILED : LI_DONE;
 }
 
-static void set_up(void)
+/* w.clock is NULL for real time. */
+static void open_engine(const char *attributes)
 {
     static const li_logger silent = { NULL, NULL };
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
@@ -33,15 +35,20 @@ static void set_up(void)
     snprintf(uri, sizeof uri, "http://127.0.0.1:%d", fake.port);
     endpoint.uri = li_z(uri);
     clearenv();
-    fake_always(&fake, "GetQueueAttributes", "{\"Attributes\":{\"VisibilityTimeout\":\"45\"}}");
+    fake_always(&fake, "GetQueueAttributes", attributes);
     fake_always(&fake, "Batch", ACCEPTED);
     fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE,
              "{\"Messages\":[" MESSAGE("a") "," MESSAGE("b") "," MESSAGE("c") "]}");
-    MUST(li_clock_virtual_new(NULL, NULL, &w.clock));
     options.clock = w.clock;
     MUST(li_jobs_open(&w.engine, NULL, NULL, &silent, &options, &err));
     MUST(li_aws_connect(w.engine, &endpoint, 1, NULL, &err));
     MUST(li_function_add_records(w.engine, "ship", ship, NULL, &err));
+}
+
+static void set_up(void)
+{
+    MUST(li_clock_virtual_new(NULL, NULL, &w.clock));
+    open_engine("{\"Attributes\":{\"VisibilityTimeout\":\"45\"}}");
 }
 
 static void tear_down(void)
@@ -113,6 +120,41 @@ START_TEST(test_without_the_permission_a_receive_hides_for_the_whole_timeout)
 }
 END_TEST
 
+static atomic_int is_busy;
+
+static int32_t occupy_worker(li_invocation *invocation, void *environment, void *user)
+{
+    (void)invocation;
+    (void)environment;
+    (void)user;
+    is_busy = 1;
+    while (is_busy)
+        poll(NULL, 0, 5);
+    return LI_DONE;
+}
+
+/* Each return costs a receive, so the mapping must not fetch the messages again meanwhile. */
+START_TEST(test_a_batch_that_gets_no_worker_returns_once)
+{
+    open_engine("{\"Attributes\":{\"VisibilityTimeout\":\"2\"}}");
+    MUST(li_jobs_register(w.engine, "export", occupy_worker, NULL, &err));
+    MUST(li_engine_start(w.engine, 1, &err));
+    MUST(li_invoke_event(w.engine, "export", LI_Z, "{}", 2, NULL, NULL, &err));
+    WAIT_UNTIL(is_busy);
+    map_queue(_i);
+    WAIT_UNTIL(fake_count(&fake, CHANGE, "r-a\"," HIDDEN_FOR(0), NULL) > 0);
+    fake_say(&fake, "ReceiveMessage", 200, FAKE_WHOLE, "{\"Messages\":[" MESSAGE("d") "]}");
+    poll(NULL, 0, 2000);
+    ck_assert_int_eq(fake_count(&fake, CHANGE, "r-d", NULL), 0);
+    is_busy = 0;
+    WAIT_UNTIL(fake_count(&fake, "DeleteMessageBatch", "r-d", NULL) > 0);
+    MUST(li_engine_shutdown(w.engine, 0, NULL, &err));
+    ck_assert_str_eq(shop.seen, "d");
+    MUST(li_engine_free(w.engine));
+    fake_stop(&fake);
+}
+END_TEST
+
 Suite *suite_aws_records(void);
 
 Suite *suite_aws_records(void)
@@ -125,6 +167,10 @@ Suite *suite_aws_records(void)
     tcase_add_loop_test(c, test_the_hour_of_the_default_timeout_becomes_a_minute_that_is_renewed, 0, 2);
     tcase_add_loop_test(c, test_later_receives_ask_for_no_long_visibility_timeout, 0, 2);
     tcase_add_loop_test(c, test_without_the_permission_a_receive_hides_for_the_whole_timeout, 0, 2);
+    suite_add_tcase(suite, c);
+    c = tcase_create("real clock");
+    tcase_set_timeout(c, 60);
+    tcase_add_loop_test(c, test_a_batch_that_gets_no_worker_returns_once, 0, 2);
     suite_add_tcase(suite, c);
     return suite;
 }

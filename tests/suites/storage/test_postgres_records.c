@@ -293,6 +293,52 @@ START_TEST(test_a_consumer_without_workers_ends_a_slow_batch_early)
 }
 END_TEST
 
+static int32_t occupy_worker(li_invocation *invocation, void *environment, void *user)
+{
+    (void)invocation;
+    (void)environment;
+    *(atomic_int *)user = 1;
+    while (!is_released)
+        poll(NULL, 0, 5);
+    return LI_DONE;
+}
+
+static void note_polled(void *n, const li_mapping_info *info)
+{
+    *(uint64_t *)n = info->polled;
+}
+
+static uint64_t count_polled(void)
+{
+    uint64_t n = 0;
+
+    li_mapping_each(shop.engine, note_polled, &n);
+    return n;
+}
+
+/* Visible messages are what another process would get. */
+START_TEST(test_batches_that_get_no_worker_return_to_their_queue_and_use_no_receive)
+{
+    static atomic_int is_busy;
+    uint64_t n_polled;
+
+    shop.spec.batch_size = 2;
+    open_shop(_i, each, SHORT_MS);
+    MUST(li_jobs_register(shop.engine, "export", occupy_worker, &is_busy, &err));
+    MUST(li_engine_start(shop.engine, 1, &err));
+    MUST(li_invoke_event(shop.engine, "export", LI_Z, "{}", 2, NULL, NULL, &err));
+    WAIT_UNTIL(is_busy);
+    send_letters("abcdefghijkl");
+    WAIT_UNTIL(count_polled() > 0);
+    WAIT_UNTIL(li_local_queue_visible(shop.queue) == 12);
+    n_polled = count_polled();
+    poll(NULL, 0, SHORT_MS / 2);
+    ck_assert_uint_eq(count_polled(), n_polled);
+    is_released = 1;
+    check_runs("abcdefghijkl");
+}
+END_TEST
+
 static void set_up(void)
 {
     pg_ask(&server, "SET client_min_messages = error; DROP SCHEMA IF EXISTS lambdainvoke CASCADE");
@@ -331,6 +377,7 @@ Suite *suite_postgres_records(void)
     tcase_add_loop_test(c, test_esm_366_a_batch_outlasts_the_timeout_and_the_visibility_timeout, 0, N_CASES);
     tcase_add_loop_test(c, test_the_batch_of_a_consumer_starts_no_record_in_a_shutdown, 0, 2 * N_STORED_QUEUES);
     tcase_add_loop_test(c, test_a_consumer_without_workers_ends_a_slow_batch_early, 2, N_STORED_QUEUES);
+    tcase_add_loop_test(c, test_batches_that_get_no_worker_return_to_their_queue_and_use_no_receive, 0, N_STORED_QUEUES);
     tcase_add_loop_test(c, test_a_pause_ends_a_slow_batch_after_its_running_record, N_STORED_CASES, N_CASES);
     suite_add_tcase(suite, c);
     c = tcase_create("virtual clock");
