@@ -73,8 +73,8 @@ typedef struct lii_records_loan {
     void (*extend)(void *lender, li_invocation *invocation);
     int is_volatile;      /* as for lii_engine_starts_work */
     uint64_t start_by_ms; /* with LII_REPORT_LOAN: li_batch_each starts no further record from this steady time on */
-    char error[256];    /* why the first record has failed, for the mapping's log and figures */
-    int has_unreported; /* a record has failed that no response names, so a success must not count */
+    char error[256];      /* why the first record has failed, for the mapping's log and figures */
+    int has_unreported;   /* a record has failed that no response names, so a success must not count */
 } lii_records_loan;
 
 /* ---- batch.c: gives the errorMessage of an error document, or else the whole document */

@@ -377,7 +377,8 @@ Suite *suite_postgres_records(void)
     tcase_add_loop_test(c, test_esm_366_a_batch_outlasts_the_timeout_and_the_visibility_timeout, 0, N_CASES);
     tcase_add_loop_test(c, test_the_batch_of_a_consumer_starts_no_record_in_a_shutdown, 0, 2 * N_STORED_QUEUES);
     tcase_add_loop_test(c, test_a_consumer_without_workers_ends_a_slow_batch_early, 2, N_STORED_QUEUES);
-    tcase_add_loop_test(c, test_batches_that_get_no_worker_return_to_their_queue_and_use_no_receive, 0, N_STORED_QUEUES);
+    tcase_add_loop_test(c, test_batches_that_get_no_worker_return_to_their_queue_and_use_no_receive, 0,
+                        N_STORED_QUEUES);
     tcase_add_loop_test(c, test_a_pause_ends_a_slow_batch_after_its_running_record, N_STORED_CASES, N_CASES);
     suite_add_tcase(suite, c);
     c = tcase_create("virtual clock");
