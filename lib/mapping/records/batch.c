@@ -601,7 +601,8 @@ static int32_t handle_records(li_invocation *invocation, li_record_handler handl
     int may_be_pending = b->records.n == 1;
     const li_batch_record *record;
 
-    b->is_each = 1;
+    if (b->status == LI_OK) /* batch_without_memory is read-only */
+        b->is_each = 1;
     withhold(b, invocation, b->next, b->records.n); /* until they start, so that the marks are right at any time */
     restart_timeout(b, invocation, NULL);
     while ((record = start_record(b, invocation)) != NULL) {
