@@ -327,13 +327,14 @@ static int fetch(const lii_plan *p, lii_plan_partition *partition, uint64_t now_
 static int partition_next(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
 {
     int is_leaving = lii_plan_is_leaving(p, partition);
+    int gives_back = is_leaving || p->is_held || p->is_shedding;
     uint32_t i;
 
     if (partition->state == LII_PARTITION_STOPPED)
         return partition->owes_stop && tell_stop(partition, a);
     if ((is_leaving || p->is_held) && p->options.keys && lii_keyed_wind_down(p, partition, now_ms, a))
         return 1;
-    if ((is_leaving || p->is_held || p->is_shedding) && p->options.is_scaled && lii_plan_queue_give_back(partition, a))
+    if (gives_back && p->options.is_scaled && lii_plan_queue_give_back(partition, a))
         return 1;
     if (is_leaving)
         return stop(p, partition, now_ms, a);

@@ -251,9 +251,10 @@ static void note_explanation(lii_partition *partition, const lii_held *h, uint64
     const lii_poller *p = partition->poller;
     int has_records = h->n > 0 || h->blockage.since_ms != 0;
     int may_run_handlers = now_ms <= p->progress_ms + p->timeout_ms;
+    int has_invocations = p->plan.n_running > 0 && (has_records || !may_run_handlers);
     const lii_wait wait = { .function = p->mapping->name,
                             .turn = &p->mapping->timer,
-                            .has_invocations = p->plan.n_running > 0 && (has_records || !may_run_handlers),
+                            .has_invocations = has_invocations,
                             .lacks_slot = h->blockage.since_ms != 0,
                             .lacks_caller = p->pulled && (p->plan.wants_caller || p->has_put_off),
                             .since_ms = p->progress_ms };
