@@ -115,8 +115,12 @@ int lii_invocation_restart_timeout(li_invocation *inv)
         return 1;
     }
     if (lii_overdue_applies(inv)) {
+        uint64_t now_ns = lii_now_ns(inv->engine) + inv->lead_ns + inv->simulated_ns;
+
+        if (!was_watched && now_ns > inv->deadline_ns)
+            lii_overdue_report(inv);
         was_told = atomic_exchange(&inv->was_told, 0);
-        inv->deadline_ns = lii_now_ns(inv->engine) + inv->lead_ns + inv->simulated_ns + inv->code->timeout_ns;
+        inv->deadline_ns = now_ns + inv->code->timeout_ns;
     }
     if (was_watched)
         lii_watch_begin(inv, 1);
