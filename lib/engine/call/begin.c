@@ -79,8 +79,10 @@ static void call_settled(li_invocation *inv)
     }
     if (c->stream && !lii_stream_end(inv, &is_gone))
         return;
-    if (c->loan)
+    if (c->loan) {
+        c->loan->has_timed_out = inv->answer_kind == LII_ANSWER_TIMEOUT;
         lii_loan_end(inv);
+    }
     if (c->loan && inv->answer.function_error != LI_FUNCTION_ERROR_NONE && atomic_load(&c->engine->is_interrupting)) {
         call_refused(c, LI_E_CLOSED, NULL); /* so the batch uses no attempt */
         return;

@@ -39,6 +39,7 @@ typedef struct lii_loan {
     uint64_t retry_after_ms; /* or LII_RETRY_* */
     uint64_t snooze_ms;      /* with LII_RETRY_SNOOZE */
     int32_t awaits_handler;  /* after a timeout, the lender waits for the end of the handler */
+    int32_t has_timed_out;   /* out, for done: the result is a timeout, which a late success or snooze is not */
     struct {                 /* the engine's, under its lock */
         li_invocation *invocation;
         struct lii_timer *timer;

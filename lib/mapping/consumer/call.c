@@ -1,5 +1,4 @@
 /* call.c - lends the tasks of a consumer's call to its invocation, and writes the result of each. runner.c calls it. */
-#include "base/os.h"
 #include "base/utf8.h"
 #include "mapping/consumer/consumer.h"
 
@@ -100,17 +99,6 @@ void lii_call_lend(lii_task_call *call, lii_task *first)
 
 /* ---- the result of the whole call, which replaces those of single records unless it is a success */
 
-/* The duration does not tell, because an engine that keeps work accepts a late snooze. Both forms of
- * Lambda's timeout error have this text, but only the newer one has the type Sandbox.Timedout. */
-static int has_timed_out(const li_invoke_result *result)
-{
-    static const char text[] = "Task timed out after";
-
-    if (result->function_error == LI_FUNCTION_ERROR_NONE || result->payload_len == 0)
-        return 0;
-    return lii_memmem(result->payload, result->payload_len, text, sizeof text - 1) != NULL;
-}
-
 static void fail_call(const lii_task_call *call, const char *error)
 {
     uint64_t wish_ms = call->loan.records.base.retry_after_ms;
@@ -134,7 +122,7 @@ void lii_call_note_result(const lii_task_call *call, li_status status, const li_
         fail_call(call, li_strerror(status));
     } else if (status != LI_OK) {
         lii_task_set_result(call->consumer, first, LII_TASK_REFUSED, li_strerror(status));
-    } else if (loan->base.retry_after_ms == LII_RETRY_SNOOZE && !has_timed_out(result)) {
+    } else if (loan->base.retry_after_ms == LII_RETRY_SNOOZE && !loan->base.has_timed_out) {
         first->result.retry_after_ms = loan->base.snooze_ms;
         lii_task_set_result(call->consumer, first, LII_TASK_SNOOZED, NULL);
     } else if (result->function_error != LI_FUNCTION_ERROR_NONE) {

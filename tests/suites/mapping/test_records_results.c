@@ -300,6 +300,30 @@ START_TEST(test_a_batch_may_be_split_more_often_than_a_slot_has_parts)
 }
 END_TEST
 
+static int32_t snooze_with_error(li_invocation *invocation, void *environment, void *user)
+{
+    (void)environment;
+    (void)user;
+    if (count_runs(note_letter(li_batch_get(invocation, 0))) > 1)
+        return LI_DONE;
+    li_invocation_snooze(invocation, 1000);
+    li_invocation_fail(invocation, "Upstream", "Task timed out after 3.00 seconds");
+    return LI_FAILED;
+}
+
+START_TEST(test_an_error_that_quotes_a_timeout_does_not_undo_a_snooze)
+{
+    li_consume_options options = LI_CONSUME_OPTIONS_INIT;
+
+    options.batch_handler = snooze_with_error;
+    add_source(STANDARD, 10, TIMEOUT_S * 1000);
+    MUST(li_consume(w.engine, NULL, NULL, "orders", NULL, &options, NULL, &err));
+    send_letters("a");
+    check_end("aa", 0);
+    ck_assert_uint_eq(shop.attempts[0], 1);
+}
+END_TEST
+
 START_TEST(test_other_engines_give_a_batch_one_timeout_as_lambda_does)
 {
     world_free(&w);
@@ -337,6 +361,7 @@ Suite *suite_records_results(void)
     tcase_add_test(c, test_the_late_snooze_of_a_consumer_uses_no_attempt);
     tcase_add_loop_test(c, test_a_stream_does_not_discard_the_records_behind_a_bad_one, 0, 4);
     tcase_add_test(c, test_a_batch_may_be_split_more_often_than_a_slot_has_parts);
+    tcase_add_test(c, test_an_error_that_quotes_a_timeout_does_not_undo_a_snooze);
     tcase_add_test(c, test_other_engines_give_a_batch_one_timeout_as_lambda_does);
     suite_add_tcase(suite, c);
     return suite;
