@@ -6,6 +6,7 @@
 
 #include "base/invariant.h"
 #include "base/log.h"
+#include "base/table.h"
 #include "mapping/local/local_queue.h"
 
 enum { EXTENDED_MS = 30000, DELETED_AT_ONCE = 10, FIRST_WAIT_MS = 100 };
@@ -342,7 +343,7 @@ typedef enum message_fate {
     FATE_TOO_LARGE, /* for any event, so a broker drops it (ESM-52) */
     FATE_FAILED,
     FATE_WITHHELD,
-    FATE_HELD_BACK /* it waits behind a failed message of a FIFO queue */
+    FATE_HELD_BACK /* it waits behind a failed message of its FIFO group */
 } message_fate;
 
 static int is_leased(const lii_poller *p)
@@ -350,24 +351,59 @@ static int is_leased(const lii_poller *p)
     return (p->mapping->ops.caps & LI_SOURCE_LEASED) != 0;
 }
 
-static message_fate withheld_fate(const lii_polled_batch *b, size_t i, uint64_t now_ms)
+/* One pass over the messages of a batch, in their order. */
+typedef struct settling {
+    const lii_polled_batch *batch;
+    uint64_t now_ms;
+    lii_table blocked;          /* for each FIFO group with an unfinished message, the fate of those behind it */
+    const message_fate *of_all; /* takes precedence once memory has run out for that table */
+} settling;
+
+static const message_fate behind_failure = FATE_HELD_BACK;
+
+static li_slice group_of(const settling *s, size_t i)
 {
-    if (b->records[i]->plan.until_ms <= now_ms && is_leased(b->poller))
-        return FATE_NONE;
-    if (b->poller->options.is_fifo && lii_batch_has_failure(b))
-        return FATE_HELD_BACK;
-    return FATE_WITHHELD;
+    li_slice group = s->batch->items[i]->group;
+
+    return group.len > 0 ? group : LII_S("");
 }
 
-static message_fate fate_of(const lii_polled_batch *b, size_t i, uint64_t now_ms)
+static void block_group(settling *s, size_t i, const message_fate *behind)
 {
+    li_slice group = group_of(s, i);
+
+    if (!s->batch->poller->options.is_fifo || lii_table_get(&s->blocked, group.ptr, group.len))
+        return;
+    if (lii_table_put(&s->blocked, group.ptr, group.len, (void *)(uintptr_t)behind, NULL) != LI_OK)
+        s->of_all = behind;
+}
+
+static message_fate withheld_fate(const settling *s, size_t i)
+{
+    li_slice group = group_of(s, i);
+    const message_fate *fate = s->of_all ? s->of_all : lii_table_get(&s->blocked, group.ptr, group.len);
+
+    if (s->batch->records[i]->plan.until_ms <= s->now_ms && is_leased(s->batch->poller))
+        return FATE_NONE;
+    return fate ? *fate : FATE_WITHHELD;
+}
+
+/* The fate of a message whose batch has ended. */
+static message_fate final_fate(settling *s, size_t i)
+{
+    const lii_polled_batch *b = s->batch;
+
     if (b->records[i]->is_settled)
         return FATE_NONE;
     if (b->is_too_large && b->n == 1 && !is_leased(b->poller) && b->poller->mapping->ops.traits)
         return FATE_TOO_LARGE;
     if (b->status == LI_OK && b->n_done > 0 && (b->n_done == b->n || !b->failed[i]))
         return FATE_DONE;
-    return lii_mark_is_withheld(lii_mark_of(b, i)) ? withheld_fate(b, i, now_ms) : FATE_FAILED;
+    if (lii_mark_is_withheld(lii_mark_of(b, i)))
+        return withheld_fate(s, i);
+    if (b->marks)
+        block_group(s, i, &behind_failure);
+    return FATE_FAILED;
 }
 
 /* Whether messages may be hidden for another time than hidden_ms, their queue's visibility timeout. A job queue's default
@@ -428,6 +464,27 @@ static void settle_messages(const lii_polled_batch *b, size_t at, size_t n, mess
         retry_later(b, at, n);
 }
 
+/* Asks once for the fate of each message, and settles consecutive ones with the same fate together. */
+static void settle_by_fate(const lii_polled_batch *b, message_fate (*fate_of)(settling *s, size_t i), uint64_t now_ms)
+{
+    settling s = { .batch = b, .now_ms = now_ms };
+    message_fate shared = FATE_NONE;
+    size_t from = 0;
+
+    lii_table_init(&s.blocked, b->poller->allocator);
+    for (size_t i = 0; i < b->n; i++) {
+        message_fate fate = fate_of(&s, i);
+
+        if (fate == shared)
+            continue;
+        settle_messages(b, from, i - from, shared);
+        from = i;
+        shared = fate;
+    }
+    settle_messages(b, from, b->n - from, shared);
+    lii_table_fini(&s.blocked);
+}
+
 static void count_failures(const lii_polled_batch *b)
 {
     lii_partition *queue = lii_partition_of(b->slot.partition);
@@ -444,17 +501,9 @@ void lii_settle_batch(const lii_polled_batch *b, uint64_t now_ms)
 {
     const lii_partition *queue = lii_partition_of(b->slot.partition);
     const lii_plan_record *behind = b->records[b->n - 1]->plan.behind;
-    size_t to;
 
     count_failures(b);
-    for (size_t i = 0; i < b->n; i = to) {
-        message_fate fate = fate_of(b, i, now_ms);
-
-        to = i + 1;
-        while (to < b->n && fate_of(b, to, now_ms) == fate)
-            to++;
-        settle_messages(b, i, to - i, fate);
-    }
+    settle_by_fate(b, final_fate, now_ms);
     if (b->n_done == b->n)
         return;
     for (const lii_plan_record *r = behind; r && lii_engine_keeps_work(b->poller->engine); r = r->behind)

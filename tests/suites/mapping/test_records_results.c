@@ -324,6 +324,38 @@ START_TEST(test_an_error_that_quotes_a_timeout_does_not_undo_a_snooze)
 }
 END_TEST
 
+static void send_to(const char *group, const char *letters)
+{
+    for (const char *at = letters; *at; at++)
+        MUST(send_to_group(shop.queue, group, LI_Z, at, 1, at, 1));
+}
+
+static int32_t loop_until_timeout(li_invocation *invocation, void *environment, void *user)
+{
+    const li_batch_record *record;
+
+    (void)environment;
+    while ((record = li_batch_next(invocation)) != NULL)
+        if (ship(invocation, record, user) != LI_DONE)
+            li_batch_fail(invocation, record, "declined");
+    return li_batch_respond(invocation);
+}
+
+/* The loop ends after c. Only b has to wait for a. */
+START_TEST(test_unstarted_messages_do_not_wait_for_the_failure_of_another_group)
+{
+    t.failing = 'a';
+    t.overdue = 'c';
+    MUST(li_function_add(w.engine, "ship", loop_until_timeout, NULL, &err));
+    begin(FIFO, 1, "ab");
+    send_to("second", "cd");
+    send_to("third", "e");
+    advance_s(&w, TIMEOUT_S + 5);
+    ck_assert_str_eq(shop.seen, "acde");
+    check_end("acdeb", 1);
+}
+END_TEST
+
 START_TEST(test_other_engines_give_a_batch_one_timeout_as_lambda_does)
 {
     world_free(&w);
@@ -362,6 +394,7 @@ Suite *suite_records_results(void)
     tcase_add_loop_test(c, test_a_stream_does_not_discard_the_records_behind_a_bad_one, 0, 4);
     tcase_add_test(c, test_a_batch_may_be_split_more_often_than_a_slot_has_parts);
     tcase_add_test(c, test_an_error_that_quotes_a_timeout_does_not_undo_a_snooze);
+    tcase_add_test(c, test_unstarted_messages_do_not_wait_for_the_failure_of_another_group);
     tcase_add_test(c, test_other_engines_give_a_batch_one_timeout_as_lambda_does);
     suite_add_tcase(suite, c);
     return suite;
