@@ -161,6 +161,8 @@ typedef struct lii_polled_batch {
     size_t n_withheld;        /* records of the whole batch that did not start */
     atomic_int must_end;      /* marks.c: its handler is to start no further record */
     size_t n_marked_done;     /* as of the last look at its marks */
+    size_t n_steps;           /* likewise: the beginning of its loop, and each record that has ended */
+    uint64_t step_ms;         /* when a look last found another step */
     lii_polled_record *kept;  /* a stream's records that have finished early; it holds a reference to their fetches */
     uint32_t handler_attempt; /* for li_invocation_get_attempt; it includes the redeliveries of an ordered queue */
     uint64_t n_overrun_looks; /* while it waits for a handler that has timed out; 0: it does not */
@@ -281,7 +283,7 @@ static inline lii_batch_mark lii_mark_of(const lii_polled_batch *batch, size_t i
 
 static inline int lii_mark_is_done(lii_batch_mark mark)
 {
-    return mark == LII_MARKED_DONE || mark == LII_MARKED_DELETED;
+    return mark == LII_MARKED_DONE;
 }
 
 static inline int lii_mark_is_withheld(lii_batch_mark mark)
@@ -422,6 +424,10 @@ uint64_t lii_settle_again(lii_poller *poller, uint64_t now_ms);
 void lii_settle_forget(const lii_partition *queue); /* it is being removed, so its messages get their last call */
 void lii_settle_hold(lii_polled_batch *batch, uint64_t now_ms); /* keeps its messages while it waits for a process */
 void lii_settle_batch(const lii_polled_batch *batch, uint64_t now_ms);
+/* These two are for a batch that runs. The second also settles its failed messages, and those that have not started. Its
+ * loop must be unable to go on to another record. */
+void lii_settle_finished(const lii_polled_batch *batch, uint64_t now_ms);
+void lii_settle_neighbors(const lii_polled_batch *batch, uint64_t now_ms);
 void lii_settle_give_back(const lii_polled_batch *batch); /* all messages of its slot */
 void lii_settle_extend(const lii_partition *queue, lii_plan_record *record, uint64_t hold_ms, uint64_t now_ms);
 void lii_settle_extend_batch(lii_polled_batch *batch, uint64_t now_ms);

@@ -3,7 +3,7 @@
  * which frees that state, so nothing may use it afterwards.
  *
  * If the loan has marks, the loops note in them which records they have withheld, and li_batch_each also those that have
- * finished. A call of li_batch_next does not say that the last record is finished: its handler may be collecting them. */
+ * finished or failed. A call of li_batch_next does not say that the last record is finished: its handler may be collecting them. */
 #include <lambdainvoke/process.h>
 
 #include "base/error.h"
@@ -566,9 +566,11 @@ static int note_verdict(batch_state *b, li_invocation *invocation, const li_batc
             note_in_timeline(invocation, record, lii_piece(document.data, document.len));
         fail_record(b, record, lii_piece(document.data, document.len));
         lii_buf_fini(&document);
-    } else if (!b->fails_whole && !b->records.all[record->index]->is_failed) {
-        change_mark(b, invocation, record->index, LII_MARKED_NOTHING, LII_MARKED_DONE);
     }
+    if (b->records.all[record->index]->is_failed)
+        change_mark(b, invocation, record->index, LII_MARKED_NOTHING, LII_MARKED_FAILED);
+    else if (!b->fails_whole)
+        change_mark(b, invocation, record->index, LII_MARKED_NOTHING, LII_MARKED_DONE);
     return 1;
 }
 
@@ -584,7 +586,7 @@ static void restart_timeout(const batch_state *b, li_invocation *invocation, con
         li_batch_fail(invocation, last, "the record's handler has timed out");
 }
 
-/* The mapping may have returned the record to its queue a moment ago, because the engine is stopping. */
+/* The mapping may have returned the record to its queue a moment ago, because of a shutdown or a timeout. */
 static const li_batch_record *start_record(const batch_state *b, li_invocation *invocation)
 {
     const li_batch_record *record;

@@ -45,12 +45,12 @@ typedef struct lii_records {
     lii_records_report report;
 } lii_records;
 
-/* What a loop has done with a record. The mapping makes the last two of the two before them (steps/marks.c). */
+/* What a loop has done with a record. The mapping changes a withheld one to returned (steps/settle.c). */
 typedef enum lii_batch_mark {
     LII_MARKED_NOTHING, /* the result of the invocation decides */
     LII_MARKED_DONE,
+    LII_MARKED_FAILED,
     LII_MARKED_WITHHELD, /* it has not started */
-    LII_MARKED_DELETED,
     LII_MARKED_RETURNED
 } lii_batch_mark;
 

@@ -2,10 +2,11 @@
  * records that they have finished or withheld, and such a mark takes precedence over the result of the invocation.
  *
  * A batch can run for long, and the process may exit before it ends. So the mapping's turn settles the finished records of
- * running batches once a second, and when the engine begins to stop. invoke.c, response.c and batches.c call it. */
+ * running batches once a second, and when the engine begins to stop. Then, and when a record outlasts its timeout, a queue
+ * also gets the other messages of the batch back. invoke.c, response.c and batches.c call it. */
 #include "mapping/poller.h"
 
-enum { LOOK_MS = 1000, SETTLED_AT_ONCE = 64 };
+enum { LOOK_MS = 1000 };
 
 /* The state of a tumbling window comes only with the response. */
 int lii_marks_apply(const lii_polled_batch *b)
@@ -21,6 +22,7 @@ void lii_marks_begin(lii_polled_batch *b, uint64_t now_ms)
 
     b->begun_ms = now_ms;
     b->n_marked_done = 0;
+    b->n_steps = 0;
     atomic_store(&b->must_end, 0);
     if (b->marks && p->marks_ms == 0 && p->mapping->registry->is_real_time)
         p->marks_ms = now_ms + LOOK_MS;
@@ -59,36 +61,6 @@ size_t lii_marks_correct(lii_polled_batch *b, size_t at, size_t n)
 }
 
 /* ---- while a batch runs */
-
-static int change_mark(lii_polled_batch *b, size_t i, lii_batch_mark from, lii_batch_mark to)
-{
-    unsigned char expected = (unsigned char)from;
-
-    return atomic_compare_exchange_strong(&b->marks[i], &expected, (unsigned char)to);
-}
-
-/* Deletes the finished messages, or returns the withheld ones. The changed mark keeps the handler from starting those. */
-static void settle_marked(lii_polled_batch *b, lii_batch_mark mark)
-{
-    const lii_partition *queue = lii_partition_of(b->slot.partition);
-    lii_batch_mark settled = mark == LII_MARKED_DONE ? LII_MARKED_DELETED : LII_MARKED_RETURNED;
-    const li_item *items[SETTLED_AT_ONCE];
-    size_t n = 0;
-
-    for (size_t i = 0; i < b->n; i++) {
-        if (change_mark(b, i, mark, settled)) {
-            b->records[i]->is_settled = 1;
-            items[n++] = b->items[i];
-        }
-        if (n == 0 || (n < SETTLED_AT_ONCE && i + 1 < b->n))
-            continue;
-        if (mark == LII_MARKED_DONE)
-            lii_settle(queue, items, n, LI_SETTLE_DONE, 0);
-        else
-            lii_settle_return(queue, items, n);
-        n = 0;
-    }
-}
 
 /* The checkpoint may then pass these records, and release them. The batch still needs them, so it keeps their fetches. */
 static void pass_finished(lii_polled_batch *b)
@@ -138,21 +110,52 @@ static int is_unwanted(const lii_polled_batch *b)
     return !plan->is_wanted || plan->is_held;
 }
 
-/* A returned message of an ordered queue could overtake the running one. */
+/* It is 0 until the loop of li_batch_each begins, and grows with each record that ends. */
+static size_t count_steps(const lii_polled_batch *b)
+{
+    size_t n_ended = 0;
+    int has_begun = 0;
+
+    for (size_t i = 0; i < b->n; i++) {
+        lii_batch_mark mark = lii_mark_of(b, i);
+
+        if (mark != LII_MARKED_NOTHING)
+            has_begun = 1;
+        if (mark == LII_MARKED_DONE || mark == LII_MARKED_FAILED)
+            n_ended++;
+    }
+    return has_begun ? n_ended + 1 : 0;
+}
+
+/* A look finds a step up to a second late, so this is never true too early. */
+static int has_overdue_record(lii_polled_batch *b, uint64_t now_ms)
+{
+    size_t n_steps = count_steps(b);
+
+    if (n_steps != b->n_steps)
+        b->step_ms = now_ms;
+    b->n_steps = n_steps;
+    return n_steps > 0 && now_ms > b->step_ms + b->poller->timeout_ms;
+}
+
+/* Only a scaled queue gets messages back early, because those of an ordered one could overtake the running one. must_end
+ * is set before that and stays set, or the loop could skip a returned message and start the next of its group. */
 static void look_at_batch(lii_polled_batch *b, uint64_t now_ms)
 {
     const lii_poller *p = b->poller;
     size_t n_done = lii_marks_count_done(b);
+    int frees_neighbors = p->options.is_scaled && (p->is_stopping || has_overdue_record(b, now_ms));
 
-    atomic_store(&b->must_end, is_unwanted(b));
-    if (p->is_stopping && p->options.is_scaled && !p->options.is_fifo)
-        settle_marked(b, LII_MARKED_WITHHELD);
+    if (frees_neighbors || is_unwanted(b))
+        atomic_store(&b->must_end, 1);
+    if (frees_neighbors)
+        lii_settle_neighbors(b, now_ms);
     if (n_done == b->n_marked_done)
         return;
     b->n_marked_done = n_done;
     note_progress(b, now_ms);
     if (p->options.is_queue)
-        settle_marked(b, LII_MARKED_DONE);
+        lii_settle_finished(b, now_ms);
     else
         pass_finished(b);
 }

@@ -259,9 +259,10 @@ static void read_marks_alone(lii_polled_batch *b)
     li_invoke_result result;
 
     for (size_t i = 0; i < b->n; i++) {
-        unsigned char nothing = LII_MARKED_NOTHING;
+        lii_batch_mark mark = lii_mark_of(b, i);
 
-        atomic_compare_exchange_strong(&b->marks[i], &nothing, LII_MARKED_WITHHELD);
+        if (mark == LII_MARKED_NOTHING || mark == LII_MARKED_FAILED)
+            atomic_store(&b->marks[i], LII_MARKED_WITHHELD);
     }
     li_invoke_result_init(&result, sizeof result);
     result.function_error = LI_FUNCTION_ERROR_UNHANDLED;

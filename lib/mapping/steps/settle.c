@@ -338,7 +338,7 @@ static void give_back(const lii_partition *queue, const lii_plan_record *r)
 }
 
 typedef enum message_fate {
-    FATE_NONE, /* it has been settled while its batch ran, or is the queue's again */
+    FATE_NONE, /* it has been settled while its batch ran, is the queue's again, or stays in its running batch */
     FATE_DONE,
     FATE_TOO_LARGE, /* for any event, so a broker drops it (ESM-52) */
     FATE_FAILED,
@@ -360,6 +360,7 @@ typedef struct settling {
 } settling;
 
 static const message_fate behind_failure = FATE_HELD_BACK;
+static const message_fate behind_running = FATE_NONE;
 
 static li_slice group_of(const settling *s, size_t i)
 {
@@ -509,6 +510,49 @@ void lii_settle_batch(const lii_polled_batch *b, uint64_t now_ms)
     for (const lii_plan_record *r = behind; r && lii_engine_keeps_work(b->poller->engine); r = r->behind)
         uncount(queue, &lii_record_of(r)->item, 1);
     give_back(queue, behind);
+}
+
+/* ---- while a batch runs */
+
+static message_fate settle_early(const settling *s, size_t i, message_fate fate)
+{
+    s->batch->records[i]->is_settled = 1;
+    return fate;
+}
+
+static message_fate finished_fate(settling *s, size_t i)
+{
+    if (s->batch->records[i]->is_settled || lii_mark_of(s->batch, i) != LII_MARKED_DONE)
+        return FATE_NONE;
+    return settle_early(s, i, FATE_DONE);
+}
+
+/* The changed mark keeps the handler from starting a message. One that it has just started blocks its group. */
+static message_fate neighbor_fate(settling *s, size_t i)
+{
+    const lii_polled_batch *b = s->batch;
+    unsigned char mark = (unsigned char)lii_mark_of(b, i);
+    message_fate fate = withheld_fate(s, i);
+    int may_return = mark == LII_MARKED_WITHHELD && fate != FATE_NONE;
+
+    if (b->records[i]->is_settled)
+        return FATE_NONE;
+    if (may_return && atomic_compare_exchange_strong(&b->marks[i], &mark, LII_MARKED_RETURNED))
+        return settle_early(s, i, fate);
+    if (mark == LII_MARKED_DONE)
+        return settle_early(s, i, FATE_DONE);
+    block_group(s, i, mark == LII_MARKED_FAILED ? &behind_failure : &behind_running);
+    return mark == LII_MARKED_FAILED ? settle_early(s, i, FATE_FAILED) : FATE_NONE;
+}
+
+void lii_settle_finished(const lii_polled_batch *b, uint64_t now_ms)
+{
+    settle_by_fate(b, finished_fate, now_ms);
+}
+
+void lii_settle_neighbors(const lii_polled_batch *b, uint64_t now_ms)
+{
+    settle_by_fate(b, neighbor_fate, now_ms);
 }
 
 /* ---- shutdown. Clean restarts must not move a healthy message of a local queue to its dead-letter queue, so the

@@ -339,6 +339,40 @@ START_TEST(test_batches_that_get_no_worker_return_to_their_queue_and_use_no_rece
 }
 END_TEST
 
+static int32_t fail_a_once(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    ship(invocation, record, user);
+    return record->value.ptr[0] == 'a' && count_runs('a') == 1 ? LI_FAILED : LI_DONE;
+}
+
+/* In a FIFO queue, b waits for the failed a, and d for the hung c. */
+START_TEST(test_a_hung_record_does_not_hold_its_unstarted_and_failed_neighbors)
+{
+    static const char letters[] = "abcde";
+    static const char groups[] = "11223";
+
+    open_engine(_i);
+    MUST(li_function_add_records(shop.engine, "ship", fail_a_once, NULL, &err));
+    add_source(cases[_i].kind, 2, 1000);
+    map_source(1000);
+    blocking = 'c';
+    if (shop.kind == STANDARD)
+        send_letters(letters);
+    for (int i = 0; shop.kind == FIFO && letters[i]; i++)
+        MUST(send_to_group(shop.queue, &groups[i], 1, &letters[i], 1, &letters[i], 1));
+    MUST(li_engine_start(shop.engine, 2, &err));
+    WAIT_UNTIL(count_runs('a') == 2 && count_runs('b') == 1 && count_runs('e') == 1);
+    ck_assert(shop.kind == STANDARD || count_runs('d') == 0);
+    is_released = 1;
+    WAIT_UNTIL(has_left(0));
+    close_shop();
+    ck_assert_uint_eq(strlen(shop.seen), 6);
+    ck_assert(shop.kind == STANDARD || strrchr(shop.seen, 'a') < strchr(shop.seen, 'b'));
+    for (const char *at = "bcde"; *at; at++)
+        ck_assert_uint_eq(shop.attempts[*at - 'a'], 1);
+}
+END_TEST
+
 static void set_up(void)
 {
     pg_ask(&server, "SET client_min_messages = error; DROP SCHEMA IF EXISTS lambdainvoke CASCADE");
@@ -379,6 +413,7 @@ Suite *suite_postgres_records(void)
     tcase_add_loop_test(c, test_a_consumer_without_workers_ends_a_slow_batch_early, 2, N_STORED_QUEUES);
     tcase_add_loop_test(c, test_batches_that_get_no_worker_return_to_their_queue_and_use_no_receive, 0,
                         N_STORED_QUEUES);
+    tcase_add_loop_test(c, test_a_hung_record_does_not_hold_its_unstarted_and_failed_neighbors, 0, N_STORED_QUEUES);
     tcase_add_loop_test(c, test_a_pause_ends_a_slow_batch_after_its_running_record, N_STORED_CASES, N_CASES);
     suite_add_tcase(suite, c);
     c = tcase_create("virtual clock");
