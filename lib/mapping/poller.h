@@ -236,7 +236,7 @@ struct lii_poller {
     uint64_t figures_ms;                     /* when a turn next updates the figures; 0: none has yet */
     uint64_t marks_ms;                       /* marks.c: when it next looks at the running batches; 0: there are none */
     uint64_t extend_ms;                      /* hold.c: when it next looks at the messages; 0: there are none */
-    int32_t has_seen_stop;                   /* marks.c: is_stopping in the last turn */
+    int32_t has_seen_stop;                   /* is_stopping in the last turn */
     int32_t has_revoked;                     /* the plan has heard of a revocation in this turn */
     int32_t has_put_off;                     /* a partition is_put_off */
     lii_fetched *spare;                      /* memory for the next fetch, or NULL */

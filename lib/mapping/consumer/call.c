@@ -18,10 +18,14 @@ static void set_outcome(const lii_consumer *c, lii_task *task, lii_task_outcome 
 
 void lii_task_set_result(const lii_consumer *c, lii_task *first, lii_task_outcome outcome, const char *error)
 {
-    set_outcome(c, first, outcome, error);
-    for (lii_plan_task *t = first->plan.with; t; t = t->with) {
-        set_outcome(c, lii_task_of(t), outcome, NULL);
-        lii_task_of(t)->result.retry_after_ms = first->result.retry_after_ms;
+    for (lii_plan_task *t = &first->plan; t; t = t->with) {
+        lii_task *task = lii_task_of(t);
+
+        if (atomic_load(&task->is_finished))
+            continue;
+        set_outcome(c, task, outcome, error);
+        task->result.retry_after_ms = first->result.retry_after_ms;
+        error = NULL;
     }
 }
 
@@ -44,14 +48,14 @@ static li_status read_tasks(lii_records_loan *loan, lii_records *records)
     return LI_OK;
 }
 
-/* A record keeps its first error, and its last wish. */
+/* A record keeps its first error, and its last wish. A finished one may have been acknowledged, so it cannot fail. */
 static void fail_task(lii_records_loan *loan, size_t index, const char *error)
 {
     const lii_task_call *call = (lii_task_call *)(void *)loan;
     lii_task *task = call->tasks[index];
     uint64_t wish_ms = loan->base.retry_after_ms;
 
-    if (call->is_repeated)
+    if (call->is_repeated || atomic_load(&task->is_finished))
         return;
     if (task->result.outcome == LII_TASK_DONE)
         set_outcome(call->consumer, task, error ? LII_TASK_FAILED : LII_TASK_UNREACHED, error);
@@ -60,6 +64,14 @@ static void fail_task(lii_records_loan *loan, size_t index, const char *error)
     loan->base.retry_after_ms = LII_RETRY_BY_POLICY;
     task->result.outcome = wish_ms == LII_RETRY_SNOOZE ? LII_TASK_SNOOZED : LII_TASK_FAILED;
     task->result.retry_after_ms = wish_ms == LII_RETRY_SNOOZE ? loan->base.snooze_ms : wish_ms;
+}
+
+static void finish_task(lii_records_loan *loan, size_t index)
+{
+    const lii_task_call *call = (lii_task_call *)(void *)loan;
+
+    if (!call->is_repeated)
+        atomic_store(&call->tasks[index]->is_finished, 1);
 }
 
 /* Each record of li_batch_each has the whole timeout. If the call blocks the mapping's turn, the messages are hidden for
@@ -94,10 +106,26 @@ void lii_call_lend(lii_task_call *call, lii_task *first)
         return;
     call->loan.records.read = read_tasks;
     call->loan.records.fail = fail_task;
+    call->loan.records.finish = finish_task;
     call->loan.records.start_by_ms = latest_start_ms(call->consumer);
 }
 
-/* ---- the result of the whole call, which replaces those of single records unless it is a success */
+/* ---- the result of the whole call, which replaces those of unfinished records unless it is a success */
+
+/* li_batch_each skips the records behind a failed one. They must run again, even if that one counts as finished. */
+static void note_skipped(const lii_task_call *call)
+{
+    int has_finished = 0;
+
+    for (size_t i = 0; i < call->loan.n; i++) {
+        lii_task *task = call->tasks[i];
+
+        if (atomic_load(&task->is_finished))
+            has_finished = 1;
+        else if (has_finished && task->result.outcome == LII_TASK_DONE)
+            task->result.outcome = LII_TASK_UNREACHED;
+    }
+}
 
 static void fail_call(const lii_task_call *call, const char *error)
 {
@@ -114,6 +142,7 @@ void lii_call_note_result(const lii_task_call *call, li_status status, const li_
     lii_task *first = call->tasks[0];
     char error[LII_TASK_ERROR_MOST + 1];
 
+    note_skipped(call);
     if (status == LI_OK) {
         first->result.duration_ns = result->duration_ns;
         status = call->loan.status;

@@ -41,6 +41,8 @@ struct lii_task {
     lii_record_mark mark;
     uint8_t is_isolated;      /* suspects.c has set its batch_most */
     uint8_t is_unmoved;       /* by its queue's redrive policy, although it has used up its receives */
+    uint8_t is_acknowledged;  /* its source has been told that it is finished */
+    atomic_uchar is_finished; /* its handler has succeeded, so the result of its batch does not apply to it */
     char *error;              /* of its last attempt; NULL: none, or memory ran out */
     uint64_t failed_ms;       /* its first failure */
     uint64_t streak;          /* the last one in which the breaker has counted it */
@@ -100,6 +102,7 @@ struct lii_consumer {
     uint64_t letter_ms; /* when the newest dead letter was handed out */
     uint64_t result_ms; /* when a turn last got a result, or filled the empty queue */
     uint64_t extend_ms; /* when visibility timeouts are next extended */
+    uint64_t finish_ms; /* when the finished records of running batches are next acknowledged; 0: none runs */
     int is_held;        /* as its source knows */
     int is_paused;      /* likewise */
     int is_full;        /* its memory budget is, and the log has that */
@@ -154,7 +157,7 @@ static inline void *lii_consumer_source(const lii_consumer *c)
 /* Tells a source that stores them about the task's past and mark. */
 static inline void lii_task_remember(const lii_consumer *c, lii_task *task, lii_record_mark mark)
 {
-    if (!c->settings->ops.remember)
+    if (!c->settings->ops.remember || task->is_acknowledged)
         return;
     task->mark = mark;
     c->settings->ops.remember(lii_consumer_source(c), lii_task_item(&task->plan), task->past, mark);
@@ -210,6 +213,8 @@ uint64_t lii_consumer_end_turn(lii_consumer *consumer, uint64_t now_ms); /* retu
 
 /* ---- results.c, in the mapping's turn */
 void lii_consumer_take_results(lii_poller *poller, uint64_t now_ms);
+/* Acknowledges the finished records of running batches, if that is due. Returns when it is next due. */
+uint64_t lii_consumer_acknowledge_early(lii_consumer *consumer, uint64_t now_ms);
 void lii_task_condemn(lii_consumer *consumer, lii_task *task, uint64_t now_ms); /* it has crashed the process */
 void lii_task_count_letter(lii_consumer *consumer, const lii_task *task);
 void lii_task_keep_letter(lii_consumer *consumer, lii_task *task, const char *error, uint64_t now_ms);
@@ -254,7 +259,7 @@ typedef struct lii_task_call {
 
 void lii_call_lend(lii_task_call *call, lii_task *first);
 void lii_call_note_result(const lii_task_call *call, li_status status, const li_invoke_result *result);
-/* Any thread. All tasks of the call get the outcome, and the first gets the error, which may be NULL. */
+/* Any thread. All unfinished tasks of the call get the outcome, and the first of them gets the error, which may be NULL. */
 void lii_task_set_result(const lii_consumer *consumer, lii_task *first, lii_task_outcome outcome, const char *error);
 
 /* ---- runner.c */

@@ -303,6 +303,7 @@ uint64_t lii_consumer_end_turn(lii_consumer *c, uint64_t now_ms)
     set_in_flight(c, c->poller->plan.n_running > 0);
     due_ms = smaller(due_ms, next_call_ms(c, now_ms));
     due_ms = smaller(due_ms, await_letters(c, now_ms));
+    due_ms = smaller(due_ms, lii_consumer_acknowledge_early(c, now_ms));
     due_ms = smaller(due_ms, lii_consumer_extend(c, now_ms));
     return now_ms < c->refused_ms ? smaller(due_ms, c->refused_ms) : due_ms;
 }

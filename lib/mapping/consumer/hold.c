@@ -48,7 +48,7 @@ static void extend_queue(const lii_partition *queue, uint64_t now_ms)
         int ends_soon = lii_task_of(t)->hidden_until_ms < rule.least_ms;
         int ends_late = lii_task_of(t)->hidden_until_ms > rule.most_ms;
 
-        if (ends_soon || ends_late) {
+        if ((ends_soon || ends_late) && !lii_task_of(t)->is_acknowledged) {
             lii_task_of(t)->hidden_until_ms = now_ms + rule.extended_ms;
             items[n++] = lii_task_item(t);
         }
@@ -78,13 +78,15 @@ uint64_t lii_consumer_extend(lii_consumer *c, uint64_t now_ms)
     return c->extend_ms;
 }
 
+/* A running batch may have messages that are deleted already. */
 void lii_consumer_give_back(const lii_partition *queue, const lii_plan_task *tasks)
 {
     const li_item *items[AT_ONCE];
     size_t n = 0;
 
     for (const lii_plan_task *t = tasks; t; t = t->next) {
-        items[n++] = lii_task_item(t);
+        if (!((const lii_task *)(const void *)t)->is_acknowledged)
+            items[n++] = lii_task_item(t);
         if (n == AT_ONCE || !t->next) {
             lii_settle_return(queue, items, n);
             n = 0;

@@ -6,7 +6,7 @@
 #include "base/utf8.h"
 #include "mapping/consumer/consumer.h"
 
-enum { SAMPLES = 1024, REFUSED_MS = 1000, DELETED_AT_ONCE = 256 };
+enum { SAMPLES = 1024, REFUSED_MS = 1000, DELETED_AT_ONCE = 256, FINISH_MS = 1000 };
 
 /* What the results of one turn add up to. */
 typedef struct tally {
@@ -42,13 +42,16 @@ static void delete_messages(tally *t)
     t->n_deleted = 0;
 }
 
-static void finish_task(lii_poller *p, lii_task *task, tally *t)
+/* A local or custom stream has only its checkpoint, which the plan moves. */
+static void acknowledge(lii_poller *p, lii_task *task, tally *t)
 {
     lii_partition *partition = lii_partition_of(task->plan.partition);
 
+    if (task->is_acknowledged)
+        return;
+    task->is_acknowledged = 1;
     partition->work_ms = t->now_ms;
     p->progress_ms = t->now_ms;
-    p->consumer->splitting.since_ms = 0;
     if (p->options.is_queue) {
         if (t->queue != partition || t->n_deleted == DELETED_AT_ONCE)
             delete_messages(t);
@@ -57,6 +60,12 @@ static void finish_task(lii_poller *p, lii_task *task, tally *t)
     }
     if (p->consumer->settings->ops.finish)
         p->consumer->settings->ops.finish(p->mapping->source.self, lii_task_item(&task->plan));
+}
+
+static void finish_task(lii_poller *p, lii_task *task, tally *t)
+{
+    acknowledge(p, task, t);
+    p->consumer->splitting.since_ms = 0;
     lii_plan_task_finished(&p->plan, &task->plan, task->result.duration_ns);
 }
 
@@ -344,6 +353,41 @@ void lii_consumer_take_results(lii_poller *p, uint64_t now_ms)
     if (t.n_refused > 0)
         slow_down(c, &t);
     c->result_ms = now_ms;
+}
+
+/* ---- batches that still run */
+
+static void acknowledge_finished(lii_poller *p, uint64_t now_ms)
+{
+    tally t = { .now_ms = now_ms };
+
+    for (lii_plan_partition *each = p->plan.first; each; each = each->next)
+        for (lii_plan_task *task = each->n_busy > 0 ? each->tasks.first : NULL; task; task = task->later)
+            if (atomic_load(&lii_task_of(task)->is_finished))
+                acknowledge(p, lii_task_of(task), &t);
+    delete_messages(&t);
+}
+
+/* The process may exit before a slow batch ends. As in steps/marks.c, this is due once a second and as a shutdown begins. */
+uint64_t lii_consumer_acknowledge_early(lii_consumer *c, uint64_t now_ms)
+{
+    lii_poller *p = c->poller;
+    int has_batches = lii_consumer_has_batches(c) && p->plan.n_running > 0;
+    int begins_to_stop = p->is_stopping && !p->has_seen_stop;
+    int is_due = c->finish_ms != 0 && c->finish_ms <= now_ms;
+
+    p->has_seen_stop = p->is_stopping;
+    if (!has_batches || !lii_engine_keeps_work(p->engine)) {
+        c->finish_ms = 0;
+        return UINT64_MAX;
+    }
+    if (is_due || begins_to_stop)
+        acknowledge_finished(p, now_ms);
+    if (!p->mapping->registry->is_real_time)
+        return UINT64_MAX;
+    if (is_due || c->finish_ms == 0)
+        c->finish_ms = now_ms + FINISH_MS;
+    return c->finish_ms;
 }
 
 /* ---- figures */

@@ -548,6 +548,20 @@ static int keep_snooze(const batch_state *b, li_invocation *invocation)
     return snoozes;
 }
 
+/* In an engine that keeps work, a finished record stays finished. */
+static void note_finished(const batch_state *b, li_invocation *invocation, size_t index)
+{
+    lii_records_loan *loan;
+
+    change_mark(b, invocation, index, LII_MARKED_NOTHING, LII_MARKED_DONE);
+    if (b->records.report != LII_REPORT_LOAN || !lii_engine_keeps_work(li_invocation_get_engine(invocation)))
+        return;
+    loan = lock_records_loan(invocation);
+    if (loan)
+        loan->finish(loan, index);
+    lii_loan_unlock(invocation);
+}
+
 /* Returns 0 if the record's handler has given the result of the whole invocation. */
 static int note_verdict(batch_state *b, li_invocation *invocation, const li_batch_record *record, int32_t verdict)
 {
@@ -570,7 +584,7 @@ static int note_verdict(batch_state *b, li_invocation *invocation, const li_batc
     if (b->records.all[record->index]->is_failed)
         change_mark(b, invocation, record->index, LII_MARKED_NOTHING, LII_MARKED_FAILED);
     else if (!b->fails_whole)
-        change_mark(b, invocation, record->index, LII_MARKED_NOTHING, LII_MARKED_DONE);
+        note_finished(b, invocation, record->index);
     return 1;
 }
 

@@ -65,6 +65,8 @@ typedef struct lii_records_loan {
     /* With LII_REPORT_LOAN, under the loan's lock: a record has failed with the loan's retry_after_ms. error is NULL if the
      * handler has not reached it. */
     void (*fail)(struct lii_records_loan *loan, size_t index, const char *error);
+    /* With LII_REPORT_LOAN, under the loan's lock: li_batch_each has finished a record, whatever becomes of the invocation. */
+    void (*finish)(struct lii_records_loan *loan, size_t index);
     /* A lii_batch_mark for each record, or NULL if they share the result of the invocation. The next three are set with it. */
     atomic_uchar *marks;
     const atomic_ullong *hidden_until_ms; /* when the first of the messages becomes visible again; NULL: never */

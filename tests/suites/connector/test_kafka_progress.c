@@ -2,6 +2,7 @@
  * librdkafka's mock cluster, whose rejoins are slow. So each run has a new cluster, which gets the last one's commit. */
 #define WAIT_SECONDS 60
 
+#include <lambdainvoke/jobs.h>
 #include <lambdainvoke/kafka.h>
 #include <poll.h>
 #include <stdatomic.h>
@@ -179,6 +180,40 @@ START_TEST(test_a_stop_fills_the_gaps_of_batches_that_the_metadata_cannot_hold)
 }
 END_TEST
 
+static atomic_int is_released;
+
+static int32_t wait_at_bad(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    while (atoi(record->position.ptr) == BAD && !is_released)
+        poll(NULL, 0, 5);
+    return handle(invocation, record, user);
+}
+
+START_TEST(test_a_job_queue_commits_the_finished_records_of_a_batch_that_still_runs)
+{
+    li_consume_options options = {
+        .size = sizeof options, .group = "group", .parallel = 1, .batch_size = KEYS, .batch_wait_ms = 60000
+    };
+    char where[300];
+
+    fill_topic(KEYS, 'a', KEYS, 10);
+    snprintf(where, sizeof where, "kafka://%s", there.servers);
+    n_done = 0;
+    is_failing = 0;
+    ck_assert_int_eq(li_jobs_open(&engine, NULL, NULL, NULL, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_start(engine, 1, NULL), LI_OK);
+    ck_assert_int_eq(li_consume(engine, li_part_kafka(), where, "orders", wait_at_bad, &options, NULL, NULL), LI_OK);
+    WAIT_WHILE(committed_of(there.servers, "group", "orders", 0) != BAD)
+        poll(NULL, 0, 200);
+    is_released = 1;
+    WAIT_UNTIL(n_done == KEYS);
+    stop();
+    ck_assert_int_eq(committed_of(there.servers, "group", "orders", 0), KEYS);
+    ck_assert_int_eq(n_done, KEYS);
+    cluster_free(&there);
+}
+END_TEST
+
 Suite *suite_kafka_progress(void);
 Suite *suite_kafka_progress(void)
 {
@@ -192,6 +227,7 @@ Suite *suite_kafka_progress(void)
     suite_add_tcase(s, t);
     t = tcase_create("batches");
     tcase_add_loop_test(t, test_a_stop_fills_the_gaps_of_batches_that_the_metadata_cannot_hold, 0, 2);
+    tcase_add_test(t, test_a_job_queue_commits_the_finished_records_of_a_batch_that_still_runs);
     suite_add_tcase(s, t);
 #endif
     return s;

@@ -356,6 +356,40 @@ START_TEST(test_unstarted_messages_do_not_wait_for_the_failure_of_another_group)
 }
 END_TEST
 
+START_TEST(test_the_finished_records_of_a_consumer_survive_the_failure_of_their_call)
+{
+    li_consume_options options = LI_CONSUME_OPTIONS_INIT;
+
+    options.batch_size = 4;
+    options.batch_wait_ms = 100;
+    add_source(_i, 10, TIMEOUT_S * 1000);
+    MUST(li_consume(w.engine, NULL, NULL, _i == FIFO ? "orders.fifo" : "orders", exit_at_c, &options, NULL, &err));
+    send_letters("abcd");
+    check_end("abccd", 0);
+}
+END_TEST
+
+static int32_t fail_a_during_b(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    (void)user;
+    if (note_letter(record) == 'b' && record->index == 1)
+        li_batch_fail(invocation, li_batch_get(invocation, 0), "too late");
+    return LI_DONE;
+}
+
+START_TEST(test_the_late_failure_of_a_finished_record_loses_none_behind_it)
+{
+    li_consume_options options = LI_CONSUME_OPTIONS_INIT;
+
+    options.batch_size = 3;
+    options.batch_wait_ms = 100;
+    add_source(FIFO, 10, TIMEOUT_S * 1000);
+    MUST(li_consume(w.engine, NULL, NULL, "orders.fifo", fail_a_during_b, &options, NULL, &err));
+    send_letters("abc");
+    check_end("abc", 0);
+}
+END_TEST
+
 START_TEST(test_other_engines_give_a_batch_one_timeout_as_lambda_does)
 {
     world_free(&w);
@@ -395,6 +429,8 @@ Suite *suite_records_results(void)
     tcase_add_test(c, test_a_batch_may_be_split_more_often_than_a_slot_has_parts);
     tcase_add_test(c, test_an_error_that_quotes_a_timeout_does_not_undo_a_snooze);
     tcase_add_test(c, test_unstarted_messages_do_not_wait_for_the_failure_of_another_group);
+    tcase_add_loop_test(c, test_the_finished_records_of_a_consumer_survive_the_failure_of_their_call, 0, N_KINDS);
+    tcase_add_test(c, test_the_late_failure_of_a_finished_record_loses_none_behind_it);
     tcase_add_test(c, test_other_engines_give_a_batch_one_timeout_as_lambda_does);
     suite_add_tcase(suite, c);
     return suite;

@@ -373,6 +373,35 @@ START_TEST(test_a_hung_record_does_not_hold_its_unstarted_and_failed_neighbors)
 }
 END_TEST
 
+START_TEST(test_the_finished_records_of_a_consumer_survive_a_shutdown_that_a_later_one_outlasts)
+{
+    pid_t child = fork();
+
+    if (child == 0) {
+        open_consumer(_i, ship, NULL, LONG_MS);
+        start_until_c_blocks();
+        li_engine_drain(shop.engine);
+        WAIT_UNTIL(has_left(3));
+        _exit(li_engine_shutdown(shop.engine, 200, NULL, NULL) == LI_E_TIMEOUT ? 0 : 1);
+    }
+    await_child(child);
+    open_engine(_i);
+    add_source(cases[_i].kind, 10, LONG_MS);
+    ck_assert(has_left(3));
+    MUST(li_engine_free(shop.engine));
+}
+END_TEST
+
+START_TEST(test_the_slow_batch_of_a_consumer_acknowledges_its_finished_records_while_it_runs)
+{
+    open_consumer(_i, ship, NULL, LONG_MS);
+    start_until_c_blocks();
+    WAIT_UNTIL(has_left(3));
+    is_released = 1;
+    check_runs("abcde");
+}
+END_TEST
+
 static void set_up(void)
 {
     pg_ask(&server, "SET client_min_messages = error; DROP SCHEMA IF EXISTS lambdainvoke CASCADE");
@@ -414,6 +443,10 @@ Suite *suite_postgres_records(void)
     tcase_add_loop_test(c, test_batches_that_get_no_worker_return_to_their_queue_and_use_no_receive, 0,
                         N_STORED_QUEUES);
     tcase_add_loop_test(c, test_a_hung_record_does_not_hold_its_unstarted_and_failed_neighbors, 0, N_STORED_QUEUES);
+    tcase_add_loop_test(c, test_the_finished_records_of_a_consumer_survive_a_shutdown_that_a_later_one_outlasts, 0,
+                        N_STORED_QUEUES);
+    tcase_add_loop_test(c, test_the_slow_batch_of_a_consumer_acknowledges_its_finished_records_while_it_runs, 0,
+                        N_STORED_QUEUES);
     tcase_add_loop_test(c, test_a_pause_ends_a_slow_batch_after_its_running_record, N_STORED_CASES, N_CASES);
     suite_add_tcase(suite, c);
     c = tcase_create("virtual clock");
