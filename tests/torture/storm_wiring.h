@@ -38,8 +38,8 @@ static inline void wiring_finish_record(unsigned long number)
         wiring.n_waiting--;
 }
 
-/* A response that is too late does not count, so the record must run again. */
-static inline void wiring_respond(li_invocation *invocation)
+/* A response that is too late, or that has found no memory, does not count, so the record must run again. */
+static inline int32_t wiring_respond(li_invocation *invocation)
 {
     unsigned long numbers[CONSUMED_MOST];
     const li_batch_record *record;
@@ -48,9 +48,10 @@ static inline void wiring_respond(li_invocation *invocation)
     while (n < CONSUMED_MOST && (record = li_batch_get(invocation, n)) != NULL)
         numbers[n++] = strtoul(record->value.ptr, NULL, 10);
     if (li_batch_respond(invocation) != LI_DONE)
-        return;
+        return LI_FAILED;
     while (n > 0)
         wiring_finish_record(numbers[--n]);
+    return LI_DONE;
 }
 
 static inline int32_t wiring_handle(li_invocation *invocation, const li_batch_record *record, void *user)
@@ -70,8 +71,7 @@ static inline int32_t wiring_handle(li_invocation *invocation, const li_batch_re
     if (call % 2 == 0 && wiring.hold(invocation))
         return LI_PENDING;
     li_invocation_release(invocation);
-    wiring_respond(invocation);
-    return LI_DONE;
+    return wiring_respond(invocation);
 }
 
 static inline int32_t wiring_handle_batch(li_invocation *invocation, void *environment, void *user)
