@@ -548,13 +548,19 @@ static int keep_snooze(const batch_state *b, li_invocation *invocation)
     return snoozes;
 }
 
+/* Whether the records are a consumer's batch in an engine that keeps work. Each then has a result of its own. */
+static int is_of_stored_consumer(const batch_state *b, li_invocation *invocation)
+{
+    return b->records.report == LII_REPORT_LOAN && lii_engine_keeps_work(li_invocation_get_engine(invocation));
+}
+
 /* In an engine that keeps work, a finished record stays finished. */
 static void note_finished(const batch_state *b, li_invocation *invocation, size_t index)
 {
     lii_records_loan *loan;
 
     change_mark(b, invocation, index, LII_MARKED_NOTHING, LII_MARKED_DONE);
-    if (b->records.report != LII_REPORT_LOAN || !lii_engine_keeps_work(li_invocation_get_engine(invocation)))
+    if (!is_of_stored_consumer(b, invocation))
         return;
     loan = lock_records_loan(invocation);
     if (loan)
@@ -594,7 +600,7 @@ static void restart_timeout(const batch_state *b, li_invocation *invocation, con
 {
     int has_timed_out = b->records.n > 1 && lii_invocation_restart_timeout(invocation);
 
-    if (b->has_marks && li_invocation_is_cancelled(invocation))
+    if ((b->has_marks || is_of_stored_consumer(b, invocation)) && li_invocation_is_cancelled(invocation))
         has_timed_out = 1;
     if (has_timed_out && last)
         li_batch_fail(invocation, last, "the record's handler has timed out");

@@ -369,6 +369,29 @@ START_TEST(test_the_finished_records_of_a_consumer_survive_the_failure_of_their_
 }
 END_TEST
 
+START_TEST(test_a_polled_consumers_record_that_has_seen_its_timeout_runs_again)
+{
+    li_consume_options options = LI_CONSUME_OPTIONS_INIT;
+    li_invocation *invocation;
+
+    options.batch_size = 2;
+    options.batch_wait_ms = 100;
+    options.timeout_ms = TIMEOUT_S * 1000;
+    t.overdue = 'b';
+    t.gives_up = 1;
+    add_source(STANDARD, 10, TIMEOUT_S * 1000);
+    MUST(li_consume(w.engine, NULL, NULL, "orders", NULL, &options, NULL, &err));
+    send_letters("ab");
+    for (int second = 0; second < 4 * TIMEOUT_S; second++) {
+        MUST(li_next(w.engine, NULL, 0, 0, &invocation));
+        if (invocation)
+            li_batch_each(invocation, ship, NULL);
+        MUST(li_clock_advance(w.clock, LI_SECOND_NS, NULL));
+    }
+    check_end("abb", 0);
+}
+END_TEST
+
 static int32_t fail_a_during_b(li_invocation *invocation, const li_batch_record *record, void *user)
 {
     (void)user;
@@ -430,6 +453,7 @@ Suite *suite_records_results(void)
     tcase_add_test(c, test_an_error_that_quotes_a_timeout_does_not_undo_a_snooze);
     tcase_add_test(c, test_unstarted_messages_do_not_wait_for_the_failure_of_another_group);
     tcase_add_loop_test(c, test_the_finished_records_of_a_consumer_survive_the_failure_of_their_call, 0, N_KINDS);
+    tcase_add_test(c, test_a_polled_consumers_record_that_has_seen_its_timeout_runs_again);
     tcase_add_test(c, test_the_late_failure_of_a_finished_record_loses_none_behind_it);
     tcase_add_test(c, test_other_engines_give_a_batch_one_timeout_as_lambda_does);
     suite_add_tcase(suite, c);
