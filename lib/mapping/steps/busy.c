@@ -55,11 +55,13 @@ static uint64_t patience_ms(const lii_poller *p)
     return half_ms < PATIENCE_MOST_MS ? half_ms : PATIENCE_MOST_MS;
 }
 
-/* A remote queue may deliver after the probe's worker has taken other work. A throttled mapping keeps that one batch, or
- * its messages could use up their receives without ever running. */
+/* A remote queue may deliver, or a batching window may end, after the probe's worker has taken other work. A throttled
+ * mapping keeps that one batch, or its messages could return again and again without ever running. */
 static int may_return(const lii_poller *p)
 {
-    return p->mapping->is_local || p->busy.until_ms == 0;
+    int starts_at_once = p->mapping->is_local && p->options.window_ms == 0;
+
+    return starts_at_once || p->busy.until_ms == 0;
 }
 
 static int has_late_batch(lii_poller *p, uint64_t now_ms)

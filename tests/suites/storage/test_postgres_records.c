@@ -339,6 +339,37 @@ START_TEST(test_batches_that_get_no_worker_return_to_their_queue_and_use_no_rece
 }
 END_TEST
 
+/* Until the record has run, each job lasts longer than a batch waits for a worker. */
+static int32_t outlast_patience(li_invocation *invocation, void *environment, void *n_started)
+{
+    (void)invocation;
+    (void)environment;
+    ++*(atomic_int *)n_started;
+    if (count_runs('a') == 0)
+        poll(NULL, 0, SHORT_MS);
+    return LI_DONE;
+}
+
+START_TEST(test_a_batch_with_a_window_gets_its_turn_in_a_backlog_of_long_jobs)
+{
+    enum { N_JOBS = 8 };
+    static atomic_int n_started;
+
+    shop.spec.batch_size = 2;
+    shop.spec.window_ms = 100;
+    open_shop(_i, each, SHORT_MS);
+    MUST(li_jobs_register(shop.engine, "export", outlast_patience, &n_started, &err));
+    for (int i = 0; i < N_JOBS; i++)
+        MUST(li_invoke_event(shop.engine, "export", LI_Z, "{}", 2, NULL, NULL, &err));
+    MUST(li_engine_start(shop.engine, 1, &err));
+    WAIT_UNTIL(n_started > 0);
+    send_letters("a");
+    WAIT_UNTIL(n_started == N_JOBS);
+    ck_assert_int_eq(count_runs('a'), 1);
+    check_runs("a");
+}
+END_TEST
+
 static int32_t fail_a_once(li_invocation *invocation, const li_batch_record *record, void *user)
 {
     ship(invocation, record, user);
@@ -442,6 +473,7 @@ Suite *suite_postgres_records(void)
     tcase_add_loop_test(c, test_a_consumer_without_workers_ends_a_slow_batch_early, 2, N_STORED_QUEUES);
     tcase_add_loop_test(c, test_batches_that_get_no_worker_return_to_their_queue_and_use_no_receive, 0,
                         N_STORED_QUEUES);
+    tcase_add_loop_test(c, test_a_batch_with_a_window_gets_its_turn_in_a_backlog_of_long_jobs, 0, 1);
     tcase_add_loop_test(c, test_a_hung_record_does_not_hold_its_unstarted_and_failed_neighbors, 0, N_STORED_QUEUES);
     tcase_add_loop_test(c, test_the_finished_records_of_a_consumer_survive_a_shutdown_that_a_later_one_outlasts, 0,
                         N_STORED_QUEUES);
