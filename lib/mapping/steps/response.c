@@ -252,6 +252,18 @@ static void read_result(lii_polled_batch *b, const li_invoke_result *result)
         log_failure(b);
 }
 
+/* Whether a message may have been deleted or returned while its batch ran. */
+static int may_have_settled(const lii_polled_batch *b)
+{
+    for (size_t i = 0; b->marks && i < b->n; i++) {
+        lii_batch_mark mark = lii_mark_of(b, i);
+
+        if (mark == LII_MARKED_RETURNED || (mark == LII_MARKED_FAILED && b->poller->options.is_scaled))
+            return 1;
+    }
+    return lii_marks_count_done(b) > 0;
+}
+
 /* The invocation has no result that counts, for example because li_engine_close has interrupted it. Its finished records
  * stay finished, and the others use no attempt. */
 static void read_marks_alone(lii_polled_batch *b)
@@ -299,7 +311,7 @@ void lii_response_read(lii_polled_batch *b, li_status status, const li_invoke_re
     b->is_too_large = status == LI_E_TOO_LARGE;
     if (status == LI_OK)
         read_result(b, result);
-    else if (lii_marks_count_done(b) > 0)
+    else if (may_have_settled(b))
         read_marks_alone(b);
     else
         snprintf(b->error, sizeof b->error, "the function was not invoked: %s", li_strerror(status));
