@@ -304,12 +304,13 @@ LII_COLD li_status lii_stalls_check(li_engine *engine, li_error *err)
 
 /* ---- the waits of mappings */
 
-/* A refusal that the concurrency limit has not caused has no explanation. */
+/* A refusal that the concurrency limit has not caused has no explanation. Nor has a limit of 0, which no handler holds. An
+ * engine that keeps work pauses the mapping at that limit instead. */
 static int is_limit_explained_locked(stall_look *look, const li_function *function)
 {
     int is_at_limit = lii_credits_used_locked(function) >= lii_credit_limit_locked(function);
 
-    return is_at_limit && slot_cause_locked(look, function) == EXPLAINED;
+    return is_at_limit && function->locked.reserved != 0 && slot_cause_locked(look, function) == EXPLAINED;
 }
 
 /* A mapping may not have been asked while the workers were busy, so the timekeeper's last look counts too. */
