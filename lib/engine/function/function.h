@@ -181,6 +181,7 @@ struct li_function {
     int32_t is_stored;               /* engine.lock: it is in the store, with all that it has */
     int32_t is_restored;             /* engine.lock: read from the store, not registered since */
     int16_t is_registered;           /* engine.lock: by this run, and not removed since */
+    int32_t has_own_binding;         /* engine.lock: from li_function_register, so other engines' rows do not change it */
     int16_t is_lost;                 /* engine.lock: its row is to be written again (settings/lost.c) */
     int32_t is_undeployed;           /* engine.lock: see li_private_events_undeploy; until it is registered again */
     int32_t was_removed;             /* engine.lock: by a call; one that does not exist for another reason is not known yet */

@@ -1,7 +1,7 @@
 /* apply.c - applies one row that another engine has changed to this running engine, for follow.c. A row has the whole
  * new state, and several changes may lie between it and the old one. For example, a function may have been deleted and
  * created again. Nothing is validated, because the other engine has done that. Running invocations keep the code that
- * they began with. */
+ * they began with. A function that li_function_register has given its handler keeps that, whatever the row is bound to. */
 #include "engine/base/journal.h"
 #include "engine/settings/read.h"
 
@@ -12,8 +12,7 @@ typedef struct row_change {
     int is_removal;
     li_function *function; /* NULL: its name is unknown */
     lii_env *retired;
-    int has_lost_handler; /* the function is now in poll mode */
-    int is_kept;          /* the function's row is lost, and lost.c writes it again */
+    int is_kept; /* the function's row is lost, and lost.c writes it again */
 } row_change;
 
 /* Parses the row, and calls apply with the locks. Rows of a function that this engine has never had are ignored. */
@@ -31,12 +30,6 @@ static li_status run_change(row_change *c, const li_store_change *change, li_sta
     lii_settings_unlock(c->engine);
     lii_closures_end(c->engine);
     lii_envs_retire_list(c->retired, LI_RETIRE_UPDATED);
-    if (c->has_lost_handler)
-        lii_log(
-            c->engine->logger, LI_LOG_WARN,
-            "%s: another process has bound the function to \"poll:\", so its handler no longer runs here; use the same "
-            "binding in all processes",
-            c->function->name);
     return status;
 }
 
@@ -63,6 +56,25 @@ static lii_code *bound_code_locked(const row_change *c)
 
 /* ---- functions */
 
+/* The code of a function's row. Its settings are the row's in any case. NULL: out of memory. */
+static lii_code *latest_code_locked(const row_change *c)
+{
+    const lii_code *own = c->function->latest.locked.code;
+    lii_code *code;
+
+    if (!c->function->has_own_binding || own->is_parked)
+        return bound_code_locked(c);
+    code = lii_row_code(c->engine, &c->row);
+    if (!code)
+        return NULL;
+    lii_handler_bind(code, &own->handler);
+    memcpy(code->binding_text, own->binding_text, sizeof code->binding_text);
+    code->binding = own->binding;
+    code->run_on = own->run_on;
+    code->is_parked = 0;
+    return code;
+}
+
 static void replace_code_locked(row_change *c, lii_code *code)
 {
     li_function *function = c->function;
@@ -78,7 +90,6 @@ static void replace_code_locked(row_change *c, lii_code *code)
     }
     if (!old)
         c->engine->locked.known.n_existing++;
-    c->has_lost_handler = old && old->binding == LII_BIND_C && old->handler.handler && code->binding == LII_BIND_POLL;
     function->latest.locked.code = code;
     function->was_removed = 0;
     atomic_store(&function->exists, 1);
@@ -97,8 +108,7 @@ static int has_new_code_locked(const row_change *c)
             (uint64_t)lii_row_integer(&c->row, "published", 0) <= function->locked.n_published);
 }
 
-/* A consumer belongs to its process. It keeps its function when another process removes that, or binds it
- * differently. */
+/* A consumer belongs to its process. It keeps its function when another process removes that. */
 static int has_consumer(const li_function *function)
 {
     return atomic_load(&function->pacer) != NULL;
@@ -110,9 +120,8 @@ static li_status set_function_locked(row_change *c)
 {
     li_function *function = c->function;
     int64_t reserved = function->locked.reserved;
-    const lii_code *old = function->latest.locked.code;
     int is_new_code = !lii_function_exists_locked(function) || has_new_code_locked(c);
-    lii_code *code = is_new_code ? bound_code_locked(c) : NULL;
+    lii_code *code = is_new_code ? latest_code_locked(c) : NULL;
     lii_attributes *annotations;
     li_status status;
 
@@ -123,10 +132,6 @@ static li_status set_function_locked(row_change *c)
     if (status != LI_OK) {
         lii_code_release(c->engine, code);
         return status;
-    }
-    if (code && old && has_consumer(function) && strcmp(old->binding_text, code->binding_text) != 0) {
-        lii_code_release(c->engine, code);
-        code = NULL;
     }
     if (code)
         replace_code_locked(c, code);

@@ -365,6 +365,7 @@ static lii_code *commit_locked(registration *g)
         lii_function_link_locked(function);
     g->fresh = NULL;
     note_registered_locked(function, g->code);
+    function->has_own_binding = g->mode == MODE_REGISTER;
     commit_baseline_locked(g);
     if (old)
         g->code->active_ns = old->active_ns;

@@ -65,6 +65,7 @@ li_status li_function_remove(li_engine *engine, const char *name, size_t name_le
         atomic_store(&function->exists, 0);
         function->was_removed = 1;
         function->is_registered = 0;
+        function->has_own_binding = 0;
         function->is_lost = 0;
         function->latest.locked.code = NULL;
         lii_function_reserve_locked(function, LI_UNRESERVED);

@@ -427,6 +427,45 @@ static li_mapping *consume(li_engine *engine, li_record_handler handler)
     return mapping;
 }
 
+/* Registers "job" for poll mode, or with a handler under this symbol. */
+static void register_job(li_engine *engine, const char *binding, uint32_t timeout_ms)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+
+    spec.name = li_z("job");
+    spec.binding = li_z(binding);
+    spec.handler = strcmp(binding, "poll:") == 0 ? NULL : note_run;
+    spec.timeout_ms = timeout_ms;
+    MUST(li_function_register(engine, &spec, NULL, &rig.err));
+}
+
+START_TEST(test_a_process_keeps_its_binding_and_takes_the_settings_of_another)
+{
+    static const struct {
+        const char *own, *other;
+    } bindings[] = { { "c:job", "poll:" }, { "c:job", "c:canary" }, { "poll:", "c:job" } };
+    li_engine *other = open_process();
+    li_invocation *taken = NULL;
+
+    APP = open_process();
+    register_job(APP, bindings[_i].own, 5000);
+    register_job(other, bindings[_i].other, 7000);
+    MUST(li_engine_free(other));
+    WAIT_UNTIL(li_settings_refresh(APP, NULL) == LI_OK && describe("job").timeout_ms == 7000);
+    MUST(li_invoke_event(APP, "job", LI_Z, "{}", LI_Z, NULL, NULL, &rig.err));
+    if (strcmp(bindings[_i].own, "poll:") == 0) {
+        MUST(li_next(APP, "job", LI_Z, 30000, &taken));
+        ck_assert_ptr_nonnull(taken);
+        MUST(li_respond(taken, "{}", LI_Z));
+        run_what_is_due();
+    } else {
+        WAIT_WHILE(rig.n_runs == 0)
+            run_what_is_due();
+    }
+    MUST(li_engine_stop(APP, 60000, NULL, NULL));
+}
+END_TEST
+
 START_TEST(test_a_consumer_outlives_that_of_another_process)
 {
     enum { PLAIN, IN_POLL_MODE, REMOVES_ITS_FUNCTION };
@@ -487,6 +526,7 @@ Suite *suite_postgres_wiring(void)
     tcase_add_test(tcase, test_a_replica_that_refreshes_by_hand_finds_the_stored_trigger);
     tcase_add_test(tcase, test_a_running_process_loses_no_event_during_a_rollout);
     tcase_add_test(tcase, test_processes_that_start_together_store_their_wiring_once);
+    tcase_add_loop_test(tcase, test_a_process_keeps_its_binding_and_takes_the_settings_of_another, 0, 3);
     tcase_add_loop_test(tcase, test_a_consumer_outlives_that_of_another_process, 0, 3);
     tcase_add_test(tcase, test_a_split_trigger_loses_no_event);
     tcase_add_loop_test(tcase, test_a_restart_of_the_old_version_does_not_undo_a_rename, 0, 3);
