@@ -38,7 +38,7 @@ static inline void wiring_finish_record(unsigned long number)
         wiring.n_waiting--;
 }
 
-/* A response that is too late, or that has found no memory, does not count, so the record must run again. */
+/* A response that is too late, or for which memory has run out, does not count, so the record must run again. */
 static inline int32_t wiring_respond(li_invocation *invocation)
 {
     unsigned long numbers[CONSUMED_MOST];
