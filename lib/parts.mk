@@ -3,7 +3,7 @@
 
 # The core, liblambdainvoke, exports what lib/symbols.txt lists.
 sources_in = $(sort $(wildcard $(foreach d,$(1),lib/$(d)/*.c lib/$(d)/*/*.c)))
-CORE_SRC := $(call sources_in,base json iam schedule match backend engine trigger service samples mapping durable explore wiring kit control executor connector/access connector/mq) lib/open.c lib/jobs.c
+CORE_SRC := $(call sources_in,base json iam schedule match backend engine program trigger service samples mapping durable explore wiring kit control executor connector/access connector/mq) lib/open.c lib/jobs.c
 # The core does not export its utilities, so each shared part and each program links the ones that it uses (low.a).
 LOW_SRC := $(call sources_in,base json iam connector/access connector/mq)
 

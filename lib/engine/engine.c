@@ -44,7 +44,7 @@ static uint64_t clock_next_due(void *user)
 
 static void clock_run_due(void *user)
 {
-    lii_note_run(user);
+    lii_note_run(user, NULL); /* a clock cannot report an error, and would wait for ever for a step that is left out */
     lii_step(user);
 }
 
@@ -394,7 +394,8 @@ static li_status await_first_step(li_engine *engine, const lii_stored *stored, l
     return LI_OK;
 }
 
-li_status lii_engine_new(li_engine **out, const li_engine_options *options, const lii_stored *stored, li_error *err)
+li_status lii_engine_new(li_engine **out, const li_engine_options *options, const lii_stored *stored, const lii_wiring_hooks *wiring,
+                         li_error *err)
 {
     li_engine_options o = LI_ENGINE_OPTIONS_INIT;
     li_allocator allocator;
@@ -438,6 +439,7 @@ li_status lii_engine_new(li_engine **out, const li_engine_options *options, cons
         destroy(engine);
         return status;
     }
+    engine->wiring = engine->store_is_given ? wiring : NULL;
     attach(engine);
     lii_journal(engine, LI_STEP_ENGINE, NULL, "", 0, "open");
     status = await_first_step(engine, stored, err);
@@ -528,23 +530,6 @@ int lii_engine_has_run(const li_engine *engine)
     return atomic_load(&engine->has_run);
 }
 
-lii_stage lii_engine_stage(const li_engine *engine)
-{
-    if (atomic_load(&engine->has_pruned))
-        return LII_STAGE_PRUNED;
-    return atomic_load(&engine->has_run) || lii_inside(engine) ? LII_STAGE_RUNNING : LII_STAGE_DECLARING;
-}
-
-void lii_engine_note_prune(li_engine *engine)
-{
-    atomic_store(&engine->has_pruned, 1);
-}
-
-void lii_engine_before_free(li_engine *engine, void (*finish)(li_engine *engine))
-{
-    atomic_store(&engine->before_free, finish);
-}
-
 static void take_apart(li_engine *engine)
 {
     li_queue_ops queue;
@@ -605,7 +590,6 @@ static void take_apart(li_engine *engine)
 
 li_status li_engine_free(li_engine *engine)
 {
-    void (*before_free)(li_engine *engine);
     lii_controller *controller;
     int busy;
 
@@ -627,9 +611,7 @@ li_status li_engine_free(li_engine *engine)
     }
     if (busy)
         return LI_E_BUSY;
-    before_free = atomic_load(&engine->before_free);
-    if (before_free)
-        before_free(engine);
+    lii_note_stop(engine);
     lii_deliveries_give_back(engine);
     lii_unsettled_end_thread(engine);
     lii_unsettled_flush(engine, 0);

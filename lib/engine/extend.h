@@ -34,19 +34,10 @@ int64_t lii_engine_offset_ms(const li_engine *engine);                   /* the 
 uint64_t lii_engine_date_of(const li_engine *engine, uint64_t steady_ms); /* these two use the last comparison, and keep 0 */
 uint64_t lii_engine_steady_of(const li_engine *engine, uint64_t date_ms);
 void lii_engine_on_step(li_engine *engine, void (*changed)(li_engine *engine)); /* called without a lock after the offset has changed */
-void lii_engine_before_free(li_engine *engine, void (*finish)(li_engine *engine)); /* li_engine_free calls it on the whole, idle engine */
 void lii_engine_new_id(li_engine *engine, li_id *id);                    /* from the seeded generator; any thread */
 const struct lii_cluster *lii_engine_cluster(const li_engine *engine);   /* base/cluster.h; never NULL */
 int lii_engine_is_shared(const li_engine *engine);                       /* other engines may have the same queue and settings */
-/* What a schedule or a setting is that this thread makes now. */
-typedef enum lii_stage {
-    LII_STAGE_DECLARING, /* a declaration */
-    LII_STAGE_RUNNING,   /* the engine has run, or this is a handler: it becomes a declaration only if a prune follows */
-    LII_STAGE_PRUNED     /* never a declaration, or a second prune would declare what customers have made */
-} lii_stage;
-lii_stage lii_engine_stage(const li_engine *engine);
 int lii_engine_has_run(const li_engine *engine); /* it has been started or stepped, or has been asked for an invocation */
-void lii_engine_note_prune(li_engine *engine);
 const atomic_llong *lii_engine_setting(li_engine *engine, const char *name);   /* for hot paths, instead of li_config_get; the name must exist */
 const li_codec *lii_engine_codec(const li_engine *engine);
 li_zones *lii_engine_zones(const li_engine *engine);                     /* may be NULL */

@@ -341,7 +341,7 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_
     if (lii_phase(engine) == LII_PHASE_RUNNING || lii_inside(engine)) {
         pthread_mutex_unlock(&engine->lock);
         if (!lii_inside(engine))
-            atomic_store(&engine->running_since_ns, 0);
+            lii_note_stop(engine);
         if (!lii_inside(engine) && deadline_ms > 0)
             lii_unsettled_flush(engine, deadline);
         return LI_OK;
@@ -354,8 +354,6 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_
                      wait_for_workers_locked(engine, deadline, keeps_waiting_locked, user);
     else
         is_stopped = !lii_has_work_locked(engine);
-    if (is_stopped)
-        atomic_store(&engine->running_since_ns, 0);
     if (is_stopped && lii_is_ending(engine)) {
         atomic_store(&engine->phase, LII_PHASE_STOPPING);
         allow_last_takes_locked(engine, 0);
@@ -371,6 +369,7 @@ li_status lii_stop(li_engine *engine, uint64_t deadline_ms, int (*keeps_waiting_
         return LI_E_TIMEOUT;
     }
     lii_unsettled_flush(engine, deadline);
+    lii_note_stop(engine);
     end_queue_threads(engine);
     tell_registries(engine);
     lii_loss_flush(engine);

@@ -120,7 +120,7 @@ static li_status check_pair(li_mapping *m, li_slice replaces, li_mapping **there
         if (r->by_uuid.count >= (uint64_t)limit)
             status = lii_error(err, LI_E_FULL, LI_DETAIL_NONE, "limits.mappings", "too many event source mappings: limits.mappings is %lld",
                                (long long)limit);
-    } else if ((*there)->locked.is_restored && !lii_settings_are_live(r->engine)) {     /* in a cluster, most mappings come from the store */
+    } else if ((*there)->locked.is_restored && (m->is_wired || !lii_settings_are_live(r->engine))) { /* in a cluster, most are restored */
         take_place_locked(m, *there);
         m->info.changed_ms = (*there)->info.changed_ms;
         *there = NULL;
@@ -156,9 +156,9 @@ static li_status go_live(li_mapping *m, li_mapping **there, li_error *err)
         *there = pair ? pair : old;
     if (old)                           /* it may have been enabled, disabled or removed meanwhile, too */
         m->locked.is_enabled = old->locked.is_enabled;
-    if (old && m->is_replacing && !m->is_wired) { /* an update keeps the origin */
+    if (old && m->is_replacing && !m->is_wired && pair == old) { /* an update keeps the origin, unless it changes the function */
         m->is_wired = old->is_wired;
-        m->is_declared = old->is_declared;
+        m->declared = old->declared;
     }
     status = *there ? exists(*there, err)
              : !old && m->is_replacing ? lii_mapping_none(lii_slice(m->info.uuid, LI_Z), err) : check_timeout_locked(m, err);
@@ -260,6 +260,8 @@ static li_status start_mapping(li_mapping *m, li_mapping **there, li_error *err)
     }
     if (status == LI_OK)
         status = lii_poller_open(m, err);
+    if (status == LI_OK && m->is_wired)
+        status = lii_mapping_note_declaration(m, err);
     if (status == LI_OK)
         status = go_live(m, there, err);
     if (owns_checkpoints && status != LI_OK && status != LI_E_UNKNOWN) {
@@ -283,7 +285,6 @@ static li_status create(lii_mappings *r, li_mapping_spec *s, lii_consumer_settin
     m->source = s->source;
     m->consumer = consumer;
     m->is_wired = is_wired;
-    m->is_declared = 1;
     if (consumer)
         atomic_fetch_add(&consumer->refs, 1);
     status = fill(m, s, err);
@@ -302,6 +303,8 @@ static li_status create(lii_mappings *r, li_mapping_spec *s, lii_consumer_settin
         lii_buf_clear(&m->filters);    /* an empty list is not stored */
     if (status == LI_OK && !consumer)
         status = lii_mapping_check_options(m, err);
+    if (status == LI_OK && is_wired)
+        status = lii_mapping_revive(r, m->name, m->info.source_arn, err);
     if (status == LI_OK)
         status = check_pair(m, lii_measured(s->replaces), &there, err);
     if (status == LI_OK)

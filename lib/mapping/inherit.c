@@ -1,8 +1,8 @@
-/* inherit.c - gives a short call's new mapping the checkpoints of the stale mappings of its stream, if it would
- * otherwise start at the latest record. create.c calls it.
+/* inherit.c - gives a short call's new mapping the checkpoints of its predecessors, if it would otherwise start at the
+ * latest record. create.c calls it.
  *
- * The function may have been renamed, and a prune would then lose the unread records. Nothing says which stale mapping
- * is the predecessor, so each partition gets the earliest of their checkpoints. */
+ * The function may have been renamed, and the unread records would then be lost. The predecessors are the stale mappings
+ * of the stream, or else the one that has ended last. Each partition gets the earliest of their checkpoints. */
 #include "base/base64.h"
 #include "base/log.h"
 #include "mapping/mapping.h"
@@ -15,7 +15,8 @@ typedef struct inherited_row {
 
 typedef struct inheritance {
     const li_mapping *heir;
-    lii_table rows; /* by key */
+    const li_store_change *ended; /* the predecessor, if it is no stale mapping */
+    lii_table rows;               /* by key */
     li_status status;
 } inheritance;
 
@@ -103,8 +104,10 @@ static int32_t offer_checkpoint(void *user, li_slice key, li_slice value)
     const char *slash = key.len > 0 ? memchr(key.ptr, '/', key.len) : NULL;
     li_slice uuid = lii_piece(key.ptr, slash ? (size_t)(slash - key.ptr) : 0);
     inherited_row *row = NULL;
+    int is_inherited = all->ended ? lii_slice_equal(uuid, all->ended->key)
+                                  : is_predecessor(lii_mapping_find(all->heir->registry, uuid), all->heir);
 
-    if (!slash || !is_predecessor(lii_mapping_find(all->heir->registry, uuid), all->heir))
+    if (!slash || !is_inherited)
         return 0;
     if (lii_json_check(value.ptr, value.len, LII_JSON_DEPTH, NULL) != 0)
         return 0;
@@ -139,14 +142,12 @@ static li_status write_inherited(const li_mapping *m, const lii_table *rows, li_
     return status;
 }
 
-li_status lii_mapping_inherit(const li_mapping *m, li_error *err)
+static li_status inherit_from(const li_mapping *m, const li_store_change *ended, li_error *err)
 {
-    inheritance all = { .heir = m };
+    inheritance all = { .heir = m, .ended = ended };
     const lii_table_slot *slot;
     li_status status;
 
-    if (!lii_store_is_given(m->engine) || !has_predecessor(m))
-        return LI_OK;
     lii_table_init(&all.rows, m->registry->allocator);
     status = lii_store_each(m->engine, LII_S("checkpoint"), offer_checkpoint, &all);
     if (status == LI_OK)
@@ -158,5 +159,24 @@ li_status lii_mapping_inherit(const li_mapping *m, li_error *err)
     for (size_t i = 0; (slot = lii_table_next(&all.rows, &i)) != NULL; i++)
         lii_free(all.rows.allocator, slot->value);
     lii_table_fini(&all.rows);
+    return status;
+}
+
+li_status lii_mapping_inherit(const li_mapping *m, li_error *err)
+{
+    const li_store_change *last;
+    li_status status;
+    lii_rows ended;
+
+    if (!lii_store_is_given(m->engine))
+        return LI_OK;
+    if (has_predecessor(m))
+        return inherit_from(m, NULL, err);
+    lii_rows_init(&ended, m->engine);
+    status = lii_rows_read(&ended, LII_ENDED_MAPPINGS, err);
+    last = lii_mapping_last_ended(&ended, NULL, m->info.source_arn);
+    if (last)
+        status = inherit_from(m, last, err);
+    lii_rows_fini(&ended);
     return status;
 }

@@ -290,7 +290,8 @@ void lii_mapping_put_back(li_mapping *m)
     m->consumer = NULL;
     m->sequence = 0;
     m->is_local = m->is_volatile = m->is_replacing = 0;
-    m->is_wired = m->is_declared = 0;
+    m->is_wired = 0;
+    m->declared = 0;
     m->next_unused = r->unused;
     r->unused = m;
     pthread_mutex_unlock(&r->lock);
@@ -357,6 +358,24 @@ int lii_function_has_mappings(li_engine *engine, const char *name)
 li_mapping *lii_mapping_find(const lii_mappings *r, li_slice uuid)
 {
     return lii_table_get(&r->by_uuid, uuid.ptr, uuid.len);
+}
+
+li_mapping *lii_mapping_find_pair(lii_mappings *r, const char *function, const char *source_arn)
+{
+    char pair[sizeof r->made->pair];
+    size_t len = strlen(source_arn);
+    const lii_mapped_function *f;
+    const char *name;
+
+    pthread_mutex_lock(&r->lock);
+    f = lii_table_get(&r->functions, function, strlen(function));
+    pthread_mutex_unlock(&r->lock);
+    if (!f || len > sizeof pair - sizeof name)
+        return NULL;
+    name = f->name;
+    memcpy(pair, &name, sizeof name);
+    memcpy(pair + sizeof name, source_arn, len);
+    return lii_table_get(&r->by_pair, pair, sizeof name + len);
 }
 
 li_status lii_mapping_none(li_slice uuid, li_error *err)
@@ -473,6 +492,8 @@ const char *li_mapping_get_uuid(const li_mapping *mapping)
 
 const char *lii_mapping_reason_locked(const li_mapping *m)
 {
+    if (m->locked.is_enabled && !lii_mapping_runs_here(m))
+        return "it runs only in the processes that declare it";
     if (m->locked.is_enabled && !m->locked.is_open && !m->locked.why)
         return "waiting for its source queue to exist, or for the application to create the mapping again";
     if (m->locked.why && (m->locked.is_enabled || m->locked.is_ended))

@@ -76,6 +76,7 @@ struct li_mapping {
         int32_t is_live;               /* it has been created or loaded, and has not ended */
         int32_t is_enabled;
         int32_t is_removed;
+        int32_t is_skipped;            /* at its last turn, it was a declaration of other processes only */
         int32_t is_restored;           /* it was loaded from the store, and has not been created again since */
         int32_t is_open;               /* its source is */
         int32_t is_ended;              /* its source has failed for good; 2: and the journal has that */
@@ -125,8 +126,8 @@ struct li_mapping {
     int32_t is_local;                  /* its source is a local queue */
     int32_t is_volatile;               /* its source is local, and in memory only */
     int32_t is_replacing;              /* it was created with li_mapping_spec.replaces */
-    int32_t is_wired;                  /* changing: a short call has stored it */
-    int32_t is_declared;               /* changing: this run has created it, or the mapping that it replaced */
+    int32_t is_wired;                  /* it is a declaration; this and the next change under both locks */
+    uint32_t declared;                 /* the checksum of the settings of that declaration; 0: not known */
     li_mapping_info info;              /* without state and reason; its counters are under the registry's lock */
     size_t pair_len;
     char pair[sizeof(void *) + sizeof ((li_mapping_info *)0)->source_arn]; /* its key in by_pair: function, then the source's ARN */
@@ -165,6 +166,7 @@ void lii_mapping_end_locked(li_mapping *mapping);       /* removes it; the calle
 void lii_mapping_hand_on_locked(li_mapping *mapping, li_mapping *next);
 li_status lii_mapping_hold_locked(li_mapping *mapping, li_error *err);
 const char *lii_mapping_reason_locked(const li_mapping *mapping);           /* its StateTransitionReason */
+li_mapping *lii_mapping_find_pair(lii_mappings *mappings, const char *function, const char *source_arn); /* under `changing` alone */
 li_mapping *lii_mapping_find(const lii_mappings *mappings, li_slice uuid);  /* under either lock */
 li_status lii_mapping_none(li_slice uuid, li_error *err);                   /* LI_E_NOT_FOUND */
 li_status lii_mapping_intern(lii_mappings *mappings, li_slice text, const char **out);     /* an empty text becomes NULL */
@@ -184,13 +186,17 @@ li_status lii_mapping_open(li_mapping *mapping, int *is_outage);
 li_status lii_mapping_create_consumer(li_engine *engine, li_mapping_spec *spec, lii_consumer_settings *settings, li_mapping **mapping,
                                       li_error *err);
 
-/* ---- prune.c */
-static inline int lii_mapping_is_stale(const li_mapping *m)  /* under `changing` */
-{
-    return m->is_wired && !m->is_declared;
-}
+/* ---- declare.c */
+#define LII_ENDED_MAPPINGS "ended-mapping"
+int lii_mapping_is_stale(const li_mapping *m);   /* it is a declaration, but not of this process; under either lock */
+int lii_mapping_runs_here(const li_mapping *m);  /* under either lock */
+/* Stores the mapping that has ended last with this source and function again, unless another has taken its place. */
+li_status lii_mapping_revive(lii_mappings *mappings, const char *function, const char *source_arn, li_error *err);
+/* Finds that mapping among the rows of LII_ENDED_MAPPINGS. function may be NULL for any. NULL: there is none. */
+const li_store_change *lii_mapping_last_ended(const lii_rows *ended, const char *function, const char *source_arn);
+li_status lii_mapping_note_declaration(li_mapping *mapping, li_error *err);
 int lii_mappings_are_stale(lii_mappings *mappings, const char *function);   /* all of that function's, if it has any */
-/* Removes the stale mappings that are in the way of a consumer with this function and source. */
+/* Ends the stale mappings that are in the way of a consumer with this function and source. */
 li_status lii_mappings_displace(lii_mappings *mappings, const char *function, const char *source_arn, li_error *err);
 
 /* ---- inherit.c */
@@ -236,6 +242,9 @@ void lii_mappings_stopped(void *registry);              /* for lii_registry_stop
 /* ---- store.c */
 /* Writes its row, under `changing` alone. Nothing is written to the engine's default store, which is in memory. */
 li_status lii_mapping_store(const li_mapping *mapping, int is_enabled, uint64_t changed_ms, li_error *err);
+/* These two append the parts of its row: the members that a call gives, and then the others. */
+void lii_mapping_write_given(const li_mapping *mapping, lii_buf *row);
+void lii_mapping_write_state(const li_mapping *mapping, uint32_t declared, lii_buf *row);
 li_status lii_mappings_load(lii_mappings *mappings);    /* LI_E_NOMEM: some are missing, and it must be called again */
 li_status lii_mapping_follow(void *engine, const li_store_change *change);   /* for lib/open.c */
 

@@ -353,7 +353,8 @@ static uint64_t take_turn(lii_poller *p, const turn *t)
 /* Unlocks the registry for the time of the turn. */
 static uint64_t turn_locked(li_mapping *m)
 {
-    turn t = { m->locked.is_enabled && !m->locked.is_removed, 0, 0 };
+    int is_skipped = !lii_mapping_runs_here(m);
+    turn t = { m->locked.is_enabled && !m->locked.is_removed && !is_skipped, 0, 0 };
     const char *end = m->locked.is_ended == END_IS_NEW ? lii_mapping_reason_locked(m) : NULL;
     uint64_t due_ms = UINT64_MAX;
     const li_mapping *before;
@@ -367,6 +368,7 @@ static uint64_t turn_locked(li_mapping *m)
     if (end)
         m->locked.is_ended = END_IS_IN_JOURNAL;
     m->locked.is_again = 0;
+    m->locked.is_skipped = is_skipped;
     if (m->registry->is_real_time)
         m->locked.turn_ms = lii_engine_steady_ms(m->engine);
     pthread_mutex_unlock(&m->registry->lock);

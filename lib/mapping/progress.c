@@ -213,7 +213,7 @@ static li_status check_locked(li_mapping *m, li_error *err)
         return unhealthy(m, m->info.source_arn, "is stuck: a call of its source or of the store does not return", err);
     if (m->locked.is_live && m->locked.is_ended && !m->locked.is_removed)
         return unhealthy(m, m->info.source_arn, "was disabled by a permanent failure of its source; see the log", err);
-    if (!is_polling_locked(m) || !m->locked.is_enabled)
+    if (!is_polling_locked(m) || !m->locked.is_enabled || m->locked.is_skipped)
         return LI_OK;
     if (m->locked.is_removed && m->locked.in_flight == 0)
         return LI_OK;

@@ -37,11 +37,10 @@ static void write_options(lii_json_writer *w, const lii_mapping_options *o)
         lii_json_close(w, '}');
 }
 
-static void write_settings(const li_mapping *m, int is_enabled, uint64_t changed_ms, lii_buf *row)
+void lii_mapping_write_given(const li_mapping *m, lii_buf *row)
 {
     lii_json_writer w;
 
-    lii_buf_init(row, m->registry->allocator);
     lii_json_begin(&w, row);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "source", m->info.source_arn, LI_Z);
@@ -57,21 +56,34 @@ static void write_settings(const li_mapping *m, int is_enabled, uint64_t changed
     lii_json_member_u64(&w, "batch_size", m->info.batch_size);
     lii_json_member_u64(&w, "max_concurrency", m->info.max_concurrency);
     lii_json_member_u64(&w, "response_types", m->info.response_types);
-    lii_json_key(&w, "enabled");
-    lii_json_bool(&w, is_enabled);
-    lii_json_member_u64(&w, "sequence", m->sequence);
-    lii_json_member_u64(&w, "created_ms", m->info.created_ms);
-    lii_json_member_u64(&w, "changed_ms", changed_ms);
-    lii_json_close(&w, '}');
+}
+
+static void add_life(const li_mapping *m, int is_enabled, uint64_t changed_ms, lii_buf *row)
+{
+    lii_buf_addf(row, ",\"enabled\":%s,\"sequence\":%llu,\"created_ms\":%llu,\"changed_ms\":%llu}", is_enabled ? "true" : "false",
+                 (unsigned long long)m->sequence, (unsigned long long)m->info.created_ms, (unsigned long long)changed_ms);
+}
+
+static void write_settings(const li_mapping *m, int is_enabled, uint64_t changed_ms, lii_buf *row)
+{
+    lii_buf_init(row, m->registry->allocator);
+    lii_mapping_write_given(m, row);
+    add_life(m, is_enabled, changed_ms, row);
 }
 
 /* The origin is stored, but is no setting. */
-static void add_origin(const li_mapping *m, lii_buf *row)
+static void add_origin(const li_mapping *m, uint32_t declared, lii_buf *row)
 {
     if (!m->is_wired || row->status != LI_OK)
         return;
     row->len--;
-    lii_buf_add_z(row, ",\"wired\":true}");
+    lii_buf_addf(row, ",\"wired\":true,\"declared\":%lu}", (unsigned long)declared);
+}
+
+void lii_mapping_write_state(const li_mapping *m, uint32_t declared, lii_buf *row)
+{
+    add_life(m, m->locked.is_enabled, m->info.changed_ms, row);
+    add_origin(m, declared, row);
 }
 
 li_status lii_mapping_store(const li_mapping *m, int is_enabled, uint64_t changed_ms, li_error *err)
@@ -83,7 +95,7 @@ li_status lii_mapping_store(const li_mapping *m, int is_enabled, uint64_t change
     if (status != LI_OK || !lii_store_is_given(m->engine) || m->consumer)
         return status;
     write_settings(m, is_enabled, changed_ms, &row);
-    add_origin(m, &row);
+    add_origin(m, m->declared, &row);
     change.value = lii_piece(row.data, row.len);
     if (row.status == LI_OK)
         status = lii_store_write(m->engine, &change, 1, err);
@@ -153,14 +165,6 @@ static int read_text(lii_json_value row, const char *name, char *out, size_t out
     return 0;
 }
 
-static uint64_t number_of(lii_json_value row, const char *name)
-{
-    int64_t number = 0;
-
-    lii_json_i64(lii_json_get(row, name, LI_Z), &number);
-    return (uint64_t)number;
-}
-
 /* Interns a text or an object of the row. *out is NULL if there is none. */
 static li_status read_interned(const li_mapping *m, lii_json_value row, const char *name, const char **out)
 {
@@ -181,13 +185,13 @@ static li_status read_options(li_mapping *m, lii_json_value row)
 
     o->has_kind = lii_json_get(row, "kind", LI_Z).type != LII_JSON_NONE;
     o->has_traits = more.type == LII_JSON_OBJECT;
-    o->position = (int32_t)number_of(more, "position");
-    o->position_ms = number_of(more, "position_ms");
-    o->max_attempts = (uint32_t)number_of(more, "max_attempts");
-    o->max_age_ms = number_of(more, "max_age_ms");
-    o->parallel = (uint32_t)number_of(more, "parallel");
-    o->is_bisecting = number_of(more, "is_halving") != 0;
-    o->tumbling_ms = number_of(more, "tumbling_ms");
+    o->position = (int32_t)lii_row_u64(more, "position");
+    o->position_ms = lii_row_u64(more, "position_ms");
+    o->max_attempts = (uint32_t)lii_row_u64(more, "max_attempts");
+    o->max_age_ms = lii_row_u64(more, "max_age_ms");
+    o->parallel = (uint32_t)lii_row_u64(more, "parallel");
+    o->is_bisecting = lii_row_u64(more, "is_halving") != 0;
+    o->tumbling_ms = lii_row_u64(more, "tumbling_ms");
     if (read_interned(m, row, "kind", &m->info.kind) != LI_OK ||
         read_interned(m, more, "on_failure", &o->on_failure) != LI_OK)
         return LI_E_NOMEM;
@@ -204,24 +208,25 @@ static li_status read_row(li_mapping *m, li_slice uuid, lii_json_value row)
 {
     lii_json_value filters = lii_json_get(row, "filters", LI_Z);
 
-    m->info.batch_size = (uint32_t)number_of(row, "batch_size");
+    m->info.batch_size = (uint32_t)lii_row_u64(row, "batch_size");
     if (read_text(row, "source", m->info.source_arn, sizeof m->info.source_arn) != 0 ||
         read_text(row, "function", m->info.function, sizeof m->info.function) != 0 || m->info.batch_size == 0 ||
         uuid.len >= sizeof m->info.uuid)
         return LI_E_INVALID;
     memcpy(m->info.uuid, uuid.ptr, uuid.len);
     m->info.uuid[uuid.len] = '\0';
-    m->info.window_ms = number_of(row, "window_ms");
-    m->info.max_concurrency = (uint32_t)number_of(row, "max_concurrency");
-    m->info.response_types = (uint32_t)number_of(row, "response_types");
-    m->sequence = number_of(row, "sequence");
-    m->info.created_ms = number_of(row, "created_ms");
-    m->info.changed_ms = number_of(row, "changed_ms");
+    m->info.window_ms = lii_row_u64(row, "window_ms");
+    m->info.max_concurrency = (uint32_t)lii_row_u64(row, "max_concurrency");
+    m->info.response_types = (uint32_t)lii_row_u64(row, "response_types");
+    m->sequence = lii_row_u64(row, "sequence");
+    m->info.created_ms = lii_row_u64(row, "created_ms");
+    m->info.changed_ms = lii_row_u64(row, "changed_ms");
     if (m->info.changed_ms == 0) /* release 0.1 did not store it */
         m->info.changed_ms = m->info.created_ms;
     m->locked.is_enabled = lii_json_get(row, "enabled", LI_Z).type == LII_JSON_TRUE;
     m->locked.is_restored = 1;
     m->is_wired = lii_json_get(row, "wired", LI_Z).type == LII_JSON_TRUE;
+    m->declared = (uint32_t)lii_row_u64(row, "declared");
     if (filters.type == LII_JSON_ARRAY)
         lii_buf_add(&m->filters, filters.ptr, filters.len);
     if (read_options(m, row) == LI_OK && m->filters.status == LI_OK)
@@ -307,11 +312,11 @@ static li_status put_changed(lii_mappings *r, li_mapping *old, li_mapping *m, in
     int is_same = old && m && has_same_settings(old, m);
     li_status status = LI_OK;
 
-    if (old && m) {
-        old->is_wired = m->is_wired;
-        m->is_declared = old->is_declared;
-    }
     pthread_mutex_lock(&r->lock);
+    if (is_same) {
+        old->is_wired = m->is_wired;
+        old->declared = m->declared;
+    }
     if (!is_same && m)
         status = lii_mappings_reserve_locked(r);
     if (is_same && (old->info.changed_ms != m->info.changed_ms || !old->locked.is_ended)) {
@@ -354,6 +359,8 @@ li_status lii_mapping_follow(void *engine, const li_store_change *change)
     }
     pthread_mutex_lock(&r->changing);
     old = lii_mapping_find(r, change->key);
+    if ((old && old->is_wired) || (m && m->is_wired))
+        lii_program_touch(engine);
     if (status == LI_OK)
         status = put_changed(r, old, m, &is_linked);
     pthread_mutex_unlock(&r->changing);

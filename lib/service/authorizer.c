@@ -425,7 +425,7 @@ li_trigger *lii_authorizer_find_locked(li_engine *engine, li_slice api, li_slice
 
     for (i = 0; i < sizeof parts / sizeof *parts && parts[i].len <= sizeof arn - n; n += parts[i++].len)
         memcpy(arn + n, parts[i].ptr, parts[i].len);
-    for (t = lii_table_get(&r->locked.by_source, arn, n); t && (t->kind != &lii_authorizer_kind || !lii_trigger_accepts_locked(t)); t = t->same.next)
+    for (t = lii_table_get(&r->locked.by_source, arn, n); t && (t->kind != &lii_authorizer_kind || !lii_trigger_fires(t)); t = t->same.next)
         ;
     if (t)
         atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);

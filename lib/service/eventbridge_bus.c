@@ -118,7 +118,7 @@ li_trigger **lii_bus_pick(const lii_occurrence *o, size_t *n, li_status *status)
     pthread_mutex_lock(&b->locked.lock);
     for (i = 0; i < e->n_ids; i++) {
         t = lii_table_get(&b->locked.triggers, (const char *)&e->ids[i], sizeof e->ids[i]);
-        if (t && t->is_listed && lii_trigger_accepts_locked(t)) {
+        if (t && t->is_listed && lii_trigger_fires(t)) {
             atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
             list[(*n)++] = t;
         }

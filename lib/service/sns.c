@@ -287,7 +287,7 @@ static li_trigger **pick(const lii_occurrence *o, size_t *n, li_status *status)
     *status = list || count == 0 ? LI_OK : LI_E_NOMEM;
     *n = 0;
     for (t = list ? first : NULL; t; t = t->same.next)
-        if (t->kind == o->kind && t->is_enabled && matches(t, o) && lii_trigger_accepts_locked(t)) {
+        if (t->kind == o->kind && t->is_enabled && matches(t, o) && lii_trigger_fires(t)) {
             atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
             list[(*n)++] = t;
         }

@@ -1,199 +1,103 @@
-/* declare.c - the triggers that a program states at each start: li_trigger_put, and the short calls of lib/wiring.
+/* declare.c - the calls that a program repeats at each start: li_trigger_put, and the `on` calls of lib/wiring.
  *
- * A put finds its stored trigger by ID, and li_function_on by content. Neither writes anything if that is unchanged.
- * Each row has its origin, and the registry remembers which IDs this run has declared. A short call's trigger that this
- * run has not declared is stale. It stays until a prune, or until it is in the way of a declaration, because the program may declare
- * it in its next line, and other processes may use it.
- * supersede.c turns it off in the other processes. */
+ * A put finds its stored or ended trigger by ID, and an `on` call by content. Neither writes anything if that is stored
+ * and unchanged. A call ends only the triggers that conflict with its own, because the program's next line may declare
+ * any other. reconcile.c ends the rest. */
 #include "trigger/declare.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
-#include "base/invariant.h"
-#include "base/log.h"
 #include "trigger/firing.h"
 #include "trigger/swap.h"
 
-enum { VERSIONS_MOST = 16, TRIGGER_ID_SIZE = sizeof((li_trigger *)NULL)->id };
+/* The versions of a program's Nth call get the IDs with the numbers N, N + VERSION_STEP, and so on. */
+enum { VERSION_STEP = 1000000, TRIGGER_ID_SIZE = sizeof((li_trigger *)NULL)->id };
 
-typedef struct trigger_alias {
-    char of_call[TRIGGER_ID_SIZE];
-    char stored[TRIGGER_ID_SIZE];
-} trigger_alias;
+/* An entry of the registry's `calls`. */
+typedef struct call_entry {
+    char key[TRIGGER_ID_SIZE];
+    uint64_t n_calls;             /* if the key is FUNCTION-KIND */
+    char stored[TRIGGER_ID_SIZE]; /* if it is FUNCTION-KIND-N: the ID of that call's trigger */
+} call_entry;
 
-/* One call. */
-typedef struct trigger_declaration {
+typedef struct trigger_call {
     lii_triggers *registry;
     const lii_trigger_kind *kind;
     li_trigger_spec spec;
-    lii_origin origin; /* for the row */
-    int is_declared;   /* it is a short call, or a put with LI_TRIGGER_DECLARED, even if that comes at run time */
-    int is_late;       /* it is such a put in LII_STAGE_RUNNING */
+    char function[LII_FUNCTION_MAX + 1];
+    int is_declaration; /* it is an `on` call, or a put that becomes a declaration when its function closes */
     uint32_t checksum;
-    lii_trigger_group *group; /* only for LII_ORIGIN_NUMBERED */
+    call_entry *group; /* this and the next are NULL for a put */
+    call_entry *entry;
     char id[TRIGGER_ID_SIZE];
     li_trigger *trigger; /* the result */
-} trigger_declaration;
+} trigger_call;
 
-/* ---- groups, and what this run has declared */
+/* ---- the numbers of `on` calls */
 
-size_t lii_trigger_group_len(const li_trigger *t)
+static void name_group(const char *function, const lii_trigger_kind *kind, char key[TRIGGER_ID_SIZE])
 {
-    const char *dash = strrchr(t->id, '-');
-    size_t kind_len = strlen(t->kind->name);
-    size_t len;
+    snprintf(key, TRIGGER_ID_SIZE, "%.*s-%s", (int)strcspn(function, ":"), function, kind->name);
+}
 
-    if (!dash || dash[1] < '1' || dash[1 + strspn(dash + 1, "0123456789")])
-        return 0;
-    len = (size_t)(dash - t->id);
-    if (len <= kind_len || t->id[len - kind_len - 1] != '-')
-        return 0;
-    return memcmp(dash - kind_len, t->kind->name, kind_len) == 0 ? len : 0;
+static li_slice numbered_id(const call_entry *group, uint64_t number, char id[TRIGGER_ID_SIZE])
+{
+    snprintf(id, TRIGGER_ID_SIZE, "%.82s-%llu", group->key, (unsigned long long)number);
+    return lii_slice(id, LI_Z);
 }
 
 /* Returns NULL if memory runs out. */
-static lii_trigger_group *get_group_locked(lii_triggers *r, const char *prefix, size_t len)
+static call_entry *get_entry_locked(lii_triggers *r, const char *key)
 {
-    lii_trigger_group *group = lii_table_get(&r->locked.groups, prefix, len);
+    call_entry *entry = lii_table_get(&r->locked.calls, key, strlen(key));
 
-    if (group || lii_table_reserve(&r->locked.groups, 1) != LI_OK)
-        return group;
-    group = lii_zalloc(r->allocator, sizeof *group + len + 1);
-    if (!group)
-        return NULL;
-    memcpy(group->prefix, prefix, len);
-    lii_table_put(&r->locked.groups, group->prefix, len, group, NULL);
-    return group;
+    if (entry || lii_table_reserve(&r->locked.calls, 1) != LI_OK)
+        return entry;
+    entry = lii_zalloc(r->allocator, sizeof *entry);
+    if (entry)
+        lii_table_put(&r->locked.calls, memcpy(entry->key, key, strlen(key)), strlen(key), entry, NULL);
+    return entry;
 }
 
-/* The ID counts and not the object, because another process may remove a declared trigger and create it again. */
-li_status lii_trigger_join_locked(lii_triggers *r, li_trigger *t)
+/* Of the rows of release 0.7, only those that are numbered from 1 without a gap are of `on` calls. */
+static li_status number_call_locked(trigger_call *c)
 {
-    size_t len = lii_trigger_group_len(t);
+    li_trigger *t;
 
-    if (lii_table_get(&r->locked.declared_ids, t->id, strlen(t->id)))
-        t->is_declared = 1;
-    if (len == 0)
-        return LI_OK;
-    t->number = strtoull(t->id + len + 1, NULL, 10);
-    t->group = get_group_locked(r, t->id, len);
-    t->call.group = (uintptr_t)t->group;
-    if (t->call.position == 0) /* it has no mark */
-        t->call.position = t->number % LII_VERSION_STEP;
-    return t->group ? LI_OK : LI_E_NOMEM;
+    name_group(c->function, c->kind, c->id);
+    c->group = get_entry_locked(c->registry, c->id);
+    if (!c->group)
+        return LI_E_NOMEM;
+    for (uint64_t n = 1; c->group->n_calls == 0 && (t = lii_trigger_find(c->registry, numbered_id(c->group, n, c->id))); n++)
+        if (t->origin == LII_ORIGIN_GUESSED)
+            t->origin = LII_ORIGIN_INFERRED;
+    c->entry = get_entry_locked(c->registry, numbered_id(c->group, c->group->n_calls + 1, c->id).ptr);
+    return c->entry ? LI_OK : LI_E_NOMEM;
 }
 
-static li_slice numbered_id(const lii_trigger_group *group, uint64_t number, char id[TRIGGER_ID_SIZE])
+static int is_others_call(const li_trigger *t)
 {
-    snprintf(id, TRIGGER_ID_SIZE, "%s-%llu", group->prefix, (unsigned long long)number);
-    return lii_piece(id, strlen(id));
-}
-
-void lii_trigger_count_locked(lii_triggers *r, const li_trigger *t)
-{
-    lii_trigger_group *group = t->group;
-    char id[TRIGGER_ID_SIZE];
-
-    if (!group)
-        return;
-    while (lii_trigger_find(r, numbered_id(group, group->unbroken + 1, id)))
-        group->unbroken++;
+    return t->origin >= LII_ORIGIN_NUMBERED && !lii_trigger_is_own(t);
 }
 
 /* FUNCTION-KIND-N names the trigger of the Nth call, even if an edit has stored that under another ID. */
 li_trigger *lii_trigger_retain_named(lii_triggers *r, li_slice id)
 {
-    const trigger_alias *alias;
+    const call_entry *entry;
     li_trigger *t;
 
     if (!id.ptr)
         return NULL;
     pthread_mutex_lock(&r->locked.lock);
     t = lii_trigger_find(r, id);
-    alias = lii_table_get(&r->locked.aliases, id.ptr, id.len);
-    if (alias && (!t || lii_trigger_is_dormant(t)))
-        t = lii_trigger_find(r, lii_slice(alias->stored, LI_Z));
+    entry = lii_table_get(&r->locked.calls, id.ptr, id.len);
+    if (entry && entry->stored[0] && (!t || is_others_call(t)))
+        t = lii_trigger_find(r, lii_slice(entry->stored, LI_Z));
     if (t)
         atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
     pthread_mutex_unlock(&r->locked.lock);
     return t;
 }
 
-void lii_trigger_undeclare(lii_triggers *r, li_slice id)
-{
-    pthread_mutex_lock(&r->locked.lock);
-    lii_free(r->allocator, lii_table_remove(&r->locked.declared_ids, id.ptr, id.len));
-    lii_free(r->allocator, lii_table_remove(&r->locked.aliases, id.ptr, id.len));
-    pthread_mutex_unlock(&r->locked.lock);
-}
-
-static int is_stale_trigger(const li_trigger *t)
-{
-    return (t->origin == LII_ORIGIN_NAMED || lii_trigger_is_numbered(t)) && !t->is_declared;
-}
-
-/* ---- warnings */
-
-int lii_trigger_accepts_locked(li_trigger *t)
-{
-    if (!t->is_enabled || !lii_trigger_is_dormant(t))
-        return t->is_enabled;
-    if (!t->has_ignored)
-        lii_log(lii_engine_logger(t->engine), LI_LOG_WARN,
-                "%s: the stored trigger %s does not fire in this process, which has not declared it; %s",
-                lii_trigger_label(t), t->id,
-                t->is_superseded ? "another version of the program has declared a different trigger in its place"
-                                 : "li_engine_prune removes it");
-    t->has_ignored = 1;
-    return 0;
-}
-
-/* The default ID of engine.schedule is the function's name. In a row of release 0.7, that is the only sign of it. */
-int lii_trigger_is_doubled_locked(const lii_triggers *r, const li_trigger *t)
-{
-    const char *function = t->journal_name;
-    int has_default_id = t->is_restored && strcmp(t->id, function) == 0;
-    const lii_trigger_group *group;
-    char prefix[TRIGGER_ID_SIZE];
-
-    if (t->is_declared || lii_trigger_is_dormant(t))
-        return 0;
-    if (lii_trigger_is_numbered(t))
-        return lii_table_get(&r->locked.declared_ids, function, strlen(function)) != NULL;
-    if (t->origin != LII_ORIGIN_NAMED && !has_default_id)
-        return 0;
-    snprintf(prefix, sizeof prefix, "%.*s-%s", (int)strcspn(function, ":"), function, t->kind->name);
-    group = lii_table_get(&r->locked.groups, prefix, strlen(prefix));
-    return group && group->is_declared;
-}
-
-static void log_removed_triggers(const lii_swap *swap, const char *why)
-{
-    for (const li_trigger *t = swap->removed; t; t = t->next_leaving) {
-        LII_ASSERT(t->is_leaving == LII_REPLACED || !t->is_declared);
-        if (t->is_leaving == LII_REMOVED || lii_trigger_is_numbered(t))
-            lii_log(lii_engine_logger(t->engine), LI_LOG_WARN, "%s: %s the trigger %s of %s, %s", lii_trigger_label(t),
-                    t->is_leaving == LII_REMOVED ? "removed" : "replaced", t->id, t->source_arn, why);
-    }
-}
-
 /* ---- finding the stored trigger */
-
-/* Equal calls give one trigger each, oldest first. */
-static li_trigger *find_by_content(const trigger_declaration *d)
-{
-    li_trigger *t = lii_table_get(&d->registry->locked.by_content, (const char *)&d->checksum, sizeof d->checksum);
-    li_trigger *oldest = NULL;
-
-    for (; t; t = t->alike.next) {
-        if (t->group != d->group || !lii_trigger_is_numbered(t) || t->is_declared)
-            continue;
-        if (!oldest || t->sequence < oldest->sequence)
-            oldest = t;
-    }
-    return oldest;
-}
 
 /* An empty key is invalid, so it must not pass for none. */
 static int has_declared_key(const li_trigger *t, const li_trigger_spec *spec)
@@ -203,444 +107,319 @@ static int has_declared_key(const li_trigger *t, const li_trigger_spec *spec)
     return lii_slice_equal(t->unique_key, spec->unique_key);
 }
 
+static int is_earlier_add(const li_trigger *t)
+{
+    return t->origin == LII_ORIGIN_OTHER && t->is_restored;
+}
+
+/* Equal calls give one trigger each, oldest first. */
+static li_trigger *find_by_content(lii_triggers *r, const lii_trigger_kind *kind, const li_trigger_spec *spec,
+                                   int (*is_free)(const li_trigger *t))
+{
+    uint32_t checksum = lii_trigger_declared(kind, spec);
+    li_trigger *t = lii_table_get(&r->locked.by_content, (const char *)&checksum, sizeof checksum);
+    li_trigger *oldest = NULL;
+
+    for (; t; t = t->alike.next) {
+        int is_older = !oldest || t->sequence < oldest->sequence;
+
+        if (is_older && t->kind == kind && has_declared_key(t, spec) && is_free(t))
+            oldest = t;
+    }
+    return oldest;
+}
+
+li_trigger *lii_trigger_find_added(lii_triggers *r, const lii_trigger_kind *kind, const li_trigger_spec *spec)
+{
+    return find_by_content(r, kind, spec, is_earlier_add);
+}
+
 /* Updates that were made since an earlier run's declaration stay, as with functions. */
-static li_trigger *find_unchanged(const trigger_declaration *d)
+static li_trigger *find_unchanged(const trigger_call *c)
 {
     li_trigger *t;
 
-    if (d->group)
-        return find_by_content(d);
-    t = lii_trigger_find(d->registry, d->spec.id);
-    if (!t || t->declared != d->checksum || !has_declared_key(t, &d->spec))
+    if (c->group)
+        return find_by_content(c->registry, c->kind, &c->spec, is_others_call);
+    t = lii_trigger_find(c->registry, c->spec.id);
+    if (!t || t->declared != c->checksum || !has_declared_key(t, &c->spec))
         return NULL;
-    return t->is_restored || lii_trigger_is_as(t, d->kind, &d->spec) ? t : NULL;
+    return t->is_restored || lii_trigger_is_as(t, c->kind, &c->spec) ? t : NULL;
 }
 
-/* ---- conflicts */
+/* ---- finding the ended trigger, or else a free ID */
 
-static int triggers_overlap(const li_trigger *t, const li_trigger *other)
+/* Sets c->trigger if the ended trigger with this ID is that of the call. *is_taken: there is one, or a listed one. */
+static li_status try_ended(trigger_call *c, li_slice id, int *is_taken, li_error *err)
 {
-    const lii_kind_code *code = t->kind->code;
+    li_status status = LI_OK;
+    li_trigger *t = NULL;
 
-    return code && code->check && code->check(t, other, NULL) != LI_OK;
-}
-
-static int triggers_compete(const li_trigger *t, const li_trigger *other)
-{
-    if (t->kind != other->kind)
-        return 0;
-    return triggers_overlap(t, other) || (t->kind->same && lii_are_rivals(t, other));
-}
-
-int lii_triggers_conflict(const li_trigger *t, const li_trigger *other)
-{
-    return triggers_compete(t, other) && (t->kind->same_max == 1 || triggers_overlap(t, other));
-}
-
-/* A plain put displaces only dormant triggers, because the program may still declare any other. */
-static int may_displace(const li_trigger *t, const li_trigger *other)
-{
-    return t->is_declared ? is_stale_trigger(other) : lii_trigger_is_dormant(other);
-}
-
-/* Adds the stale triggers that are in the way of t to the swap's removals, and no more than necessary. */
-static void displace_stale_locked(lii_swap *swap, const li_trigger *t)
-{
-    li_trigger *first = lii_table_get(&swap->registry->locked.by_source, t->source_arn, strlen(t->source_arn));
-    uint32_t n_rivals = 0;
-
-    if (!t->kind->same && !(t->kind->code && t->kind->code->check))
-        return;
-    for (li_trigger *other = first; other; other = other->same.next) {
-        if (other->is_leaving || !triggers_compete(t, other))
-            continue;
-        if (may_displace(t, other) && triggers_overlap(t, other))
-            lii_swap_remove(swap, other);
-        else
-            n_rivals++;
-    }
-    for (li_trigger *other = first; other && t->kind->same && n_rivals >= t->kind->same_max; other = other->same.next) {
-        if (other->is_leaving || !may_displace(t, other) || !triggers_compete(t, other))
-            continue;
-        lii_swap_remove(swap, other);
-        n_rivals--;
-    }
-}
-
-/* ---- a new or changed trigger */
-
-/* Chooses a free ID. A program that computes its options and never prunes would fill the store, so at a limit the call
- * takes the ID of its first stale version. */
-static void choose_trigger_id(trigger_declaration *d)
-{
-    lii_triggers *r = d->registry;
-    uint64_t number = d->group->n_calls + 1;
-    uint64_t first_stale = 0;
-    int64_t limit = 0;
-    int n_stale = 0;
-    const li_trigger *t;
-
-    for (; (t = lii_trigger_find(r, numbered_id(d->group, number, d->id))) != NULL; number += LII_VERSION_STEP) {
-        if (!lii_trigger_is_numbered(t) || t->is_declared)
-            continue;
-        if (n_stale++ == 0)
-            first_stale = number;
-    }
-    li_config_get(r->engine, "limits.triggers", &limit);
-    if (n_stale >= VERSIONS_MOST || (n_stale > 0 && (int64_t)r->locked.count >= limit))
-        number = first_stale;
-    d->spec.id = numbered_id(d->group, number, d->id);
-}
-
-static li_status make_declared(trigger_declaration *d, li_error *err)
-{
-    li_status status = lii_trigger_make_as(d->registry->engine, d->kind, &d->spec, &d->trigger, err);
-
-    if (status != LI_OK)
+    *is_taken = lii_trigger_find(c->registry, id) != NULL;
+    if (!*is_taken && c->is_declaration && lii_store_is_given(c->registry->engine))
+        status = lii_trigger_read_ended(c->registry->engine, id, &t, err);
+    if (!t)
         return status;
-    d->trigger->declared = d->checksum;
-    d->trigger->origin = d->origin;
-    d->trigger->is_declared = d->is_declared;
-    status = lii_trigger_check_target(d->trigger, err);
-    if (status == LI_OK)
-        status = lii_trigger_check_permission(d->trigger, err);
-    if (status != LI_OK)
-        lii_trigger_release(d->trigger);
-    return status;
-}
-
-/* A trigger that displaces one of its own group is an edit of that one, and continues its ID and its schedule. The
- * ID changes if another process may go on with the old trigger (rollout.c). */
-static li_status continue_displaced(trigger_declaration *d, const lii_swap *swap, li_trigger **old, li_error *err)
-{
-    for (li_trigger *t = swap->removed; t; t = t->next_leaving) {
-        int may_go_on = li_settings_is_shared(t->engine) && !lii_firing_of(t);
-
-        if (t->group != d->group || may_go_on)
-            continue;
-        *old = t;
-        d->spec.id = lii_slice(t->id, LI_Z);
-        lii_trigger_release(d->trigger);
-        return make_declared(d, err);
-    }
+    *is_taken = 1;
+    t->origin = c->group ? LII_ORIGIN_NUMBERED : LII_ORIGIN_DECLARED;
+    if (t->declared == c->checksum && has_declared_key(t, &c->spec))
+        c->trigger = t;
+    else
+        lii_trigger_release(t);
     return LI_OK;
 }
 
-static li_status plan_declaration(trigger_declaration *d, lii_swap *swap, li_error *err)
+/* An `on` call may have had another position. A new version leaves the IDs of ended ones alone, because those may return. */
+static li_status find_ended(trigger_call *c, li_error *err)
 {
-    lii_triggers *r = d->registry;
-    li_trigger *old = lii_trigger_find(r, d->spec.id);
-    li_status status = make_declared(d, err);
-    int64_t limit = INT64_MAX;
+    li_status status = LI_OK;
+    int is_taken = 1;
+
+    if (!c->group)
+        return try_ended(c, c->spec.id, &is_taken, err);
+    c->id[0] = '\0';
+    if (lii_store_is_given(c->registry->engine))
+        status = lii_trigger_find_ended(c->registry->engine, c->checksum, c->id, err);
+    if (status == LI_OK && c->id[0])
+        status = try_ended(c, lii_slice(c->id, LI_Z), &is_taken, err);
+    for (uint64_t n = c->group->n_calls + 1; status == LI_OK && !c->trigger; n += VERSION_STEP) {
+        c->spec.id = numbered_id(c->group, n, c->id);
+        status = try_ended(c, c->spec.id, &is_taken, err);
+        if (!is_taken)
+            break;
+    }
+    return status;
+}
+
+/* ---- a new, changed or returning trigger */
+
+static li_status make_declared(trigger_call *c, li_error *err)
+{
+    li_status status = lii_trigger_make_as(c->registry->engine, c->kind, &c->spec, &c->trigger, err);
 
     if (status != LI_OK)
         return status;
-    LII_ASSERT(!d->group || !old || is_stale_trigger(old)); /* a short call replaces only a stale trigger */
+    c->trigger->declared = c->checksum;
+    c->trigger->origin = c->group ? LII_ORIGIN_NUMBERED : LII_ORIGIN_OTHER;
+    c->trigger->is_enabled = !c->spec.is_disabled;
+    c->trigger->sequence = c->registry->locked.sequence + 1;
+    status = lii_trigger_check_target(c->trigger, err);
+    if (status == LI_OK)
+        status = lii_trigger_check_permission(c->trigger, err);
+    if (status != LI_OK)
+        lii_trigger_release(c->trigger);
+    return status;
+}
+
+/* A kept put ends only an `on` call that this program has replaced with others of its function and kind. */
+static int gives_way_to_call(const void *call, const li_trigger *other)
+{
+    const trigger_call *c = call;
+    char group[TRIGGER_ID_SIZE];
+
+    if (c->is_declaration)
+        return other->origin != LII_ORIGIN_OTHER && !lii_trigger_is_own(other);
+    name_group(other->function.ptr, other->kind, group);
+    return is_others_call(other) && lii_table_get(&c->registry->locked.calls, group, strlen(group));
+}
+
+/* At the limit, an edited call ends a previous version at once. */
+static void make_room(const trigger_call *c, lii_swap *swap)
+{
+    for (size_t i = 0; i < c->registry->locked.count && swap->n_removed == 0; i++) {
+        li_trigger *t = c->registry->locked.list[i];
+
+        if (t->kind == c->kind && strcmp(t->function.ptr, c->function) == 0 && is_others_call(t))
+            lii_swap_end(swap, t);
+    }
+}
+
+/* Takes c->trigger. */
+static li_status plan_swap(trigger_call *c, lii_swap *swap, li_error *err)
+{
+    lii_triggers *r = c->registry;
+    li_trigger *t = c->trigger;
+    li_trigger *old = lii_trigger_find(r, lii_slice(t->id, LI_Z));
+    int64_t limit = 0;
+    li_status status;
+
+    li_config_get(r->engine, "limits.triggers", &limit);
     if (old)
         lii_swap_remove(swap, old);
     pthread_mutex_lock(&r->locked.lock);
-    displace_stale_locked(swap, d->trigger);
-    pthread_mutex_unlock(&r->locked.lock);
-    if (d->group && !old)
-        status = continue_displaced(d, swap, &old, err);
-    if (status != LI_OK)
-        return status;
-    if (swap->n_removed == 0)
-        li_config_get(r->engine, "limits.triggers", &limit);
-    pthread_mutex_lock(&r->locked.lock);
-    status = lii_trigger_check_others_locked(r, d->trigger, old, limit, err);
-    d->trigger->sequence = r->locked.sequence + 1;
+    lii_swap_displace_locked(swap, t, gives_way_to_call, c);
+    if (c->group && (int64_t)r->locked.count >= limit)
+        make_room(c, swap);
+    status = lii_trigger_check_others_locked(r, t, old, swap->n_removed > 0 ? INT64_MAX : limit, err);
     if (old)
-        lii_trigger_copy_life(d->trigger, old);
-    if (status == LI_OK && d->group && lii_supersede_locked(swap, d->trigger, d->group) != LI_OK)
-        status = lii_no_memory(err, "a trigger");
+        lii_trigger_copy_life(t, old);
     pthread_mutex_unlock(&r->locked.lock);
-    lii_swap_add(swap, d->trigger, old, !d->spec.is_disabled);
+    lii_swap_add(swap, t, old, t->is_enabled);
     return status;
-}
-
-static li_status apply_swap(lii_swap *swap, const char *why_removed, li_error *err)
-{
-    li_status status = lii_swap_prepare(swap) == LI_OK ? lii_swap_store(swap, err) : lii_no_memory(err, "a trigger");
-
-    if (status != LI_OK)
-        return status;
-    lii_swap_commit(swap);
-    log_removed_triggers(swap, why_removed);
-    return lii_rollout_restore(swap, err);
 }
 
 /* Two calls of engine.schedule have the same default ID. A chosen ID, keep() or a removal shows that a change is meant. */
-static int repeats_default_id(const trigger_declaration *d)
+static li_status check_default_id(const trigger_call *c, li_error *err)
 {
-    const li_trigger *old = d->is_declared && !d->group ? lii_trigger_find(d->registry, d->spec.id) : NULL;
+    const li_trigger *old = c->is_declaration && !c->group ? lii_trigger_find(c->registry, c->spec.id) : NULL;
 
-    return old && old->is_declared && lii_firing_of(old) && strcmp(old->id, old->journal_name) == 0;
+    if (!old || old->is_restored || !lii_firing_of(old) || strcmp(old->id, old->journal_name) != 0 || !lii_trigger_is_own(old))
+        return LI_OK;
+    return lii_error(err, LI_E_CONFLICT, LI_DETAIL_NONE, old->id,
+                     "%s already has a schedule with the function's name as its ID; give the second schedule its own ID, "
+                     "or remove the first if you mean to change it",
+                     old->id);
 }
 
-static void warn_of_repeated_id(const li_trigger *t)
-{
-    lii_harness *harness = lii_engine_harness(t->engine);
-    char text[TRIGGER_ID_SIZE + 200];
-
-    snprintf(text, sizeof text,
-             "%s: a second schedule has replaced the first, because both have the function's name as their ID; "
-             "give each its own ID, or remove the first if you mean to change it",
-             t->id);
-    if (harness)
-        harness->warn(harness, text);
-    else
-        lii_log(lii_engine_logger(t->engine), LI_LOG_WARN, "%s", text);
-}
-
-static li_status store_declaration(trigger_declaration *d, li_error *err)
-{
-    int is_repeated = repeats_default_id(d);
-    li_status status;
-    lii_swap swap;
-
-    if (d->group)
-        choose_trigger_id(d);
-    if (lii_swap_init(&swap, d->registry, 1) == LI_OK)
-        status = plan_declaration(d, &swap, err);
-    else
-        status = lii_no_memory(err, "a trigger");
-    if (status == LI_OK)
-        status = apply_swap(&swap, "which conflicts with one that the program now declares", err);
-    if (status == LI_OK && is_repeated)
-        warn_of_repeated_id(d->trigger);
-    lii_swap_fini(&swap);
-    return status;
-}
-
-/* ---- an unchanged trigger */
-
-static li_status store_marks(const trigger_declaration *d, li_error *err)
+static li_status store_call(trigger_call *c, li_error *err)
 {
     lii_swap swap;
-    li_status status = lii_swap_init(&swap, d->registry, 0);
+    li_status status = lii_swap_init(&swap, c->registry, 1);
 
-    pthread_mutex_lock(&d->registry->locked.lock);
+    status = status == LI_OK ? check_default_id(c, err) : lii_no_memory(err, "a trigger");
     if (status == LI_OK)
-        status = lii_supersede_locked(&swap, d->trigger, d->group);
-    pthread_mutex_unlock(&d->registry->locked.lock);
-    status = status == LI_OK ? apply_swap(&swap, "", err) : lii_no_memory(err, "a trigger");
+        status = find_ended(c, err);
+    if (status == LI_OK && !c->trigger)
+        status = make_declared(c, err);
+    if (status == LI_OK)
+        status = plan_swap(c, &swap, err);
+    if (status == LI_OK)
+        status = lii_swap_apply(&swap, "which conflicts with one that the program now declares", err);
     lii_swap_fini(&swap);
     return status;
-}
-
-static li_status adopt_trigger(const trigger_declaration *d, li_error *err)
-{
-    lii_triggers *r = d->registry;
-    li_status status = LI_OK;
-
-    pthread_mutex_lock(&r->locked.lock);
-    if (d->trigger->is_parked)
-        status = lii_firing_reserve_locked(r, d->trigger);
-    pthread_mutex_unlock(&r->locked.lock);
-    if (status != LI_OK)
-        return lii_no_memory(err, "a trigger");
-    if (d->trigger->origin != d->origin)
-        status = lii_trigger_store_origin(d->trigger, d->origin, err);
-    return status == LI_OK && d->group ? store_marks(d, err) : status;
 }
 
 /* ---- the calls */
 
-static li_status reserve_declaration_locked(trigger_declaration *d)
+/* A put that repeats a declaration leaves it one. Any other put is kept, at least until its function closes. */
+static li_status adopt_trigger(const trigger_call *c, li_error *err)
 {
-    const char *function = d->spec.function.ptr;
+    li_trigger *t = c->trigger;
+    lii_origin origin = LII_ORIGIN_OTHER;
+    li_status status = LI_OK;
+    lii_rows rows;
 
-    if (d->origin == LII_ORIGIN_NUMBERED) {
-        snprintf(d->id, sizeof d->id, "%.*s-%s", (int)strcspn(function, ":"), function, d->kind->name);
-        d->group = get_group_locked(d->registry, d->id, strlen(d->id));
-        if (!d->group || lii_table_reserve(&d->registry->locked.aliases, 1) != LI_OK)
-            return LI_E_NOMEM;
-    }
-    return lii_table_reserve(&d->registry->locked.declared_ids, 1);
+    if (c->group)
+        origin = LII_ORIGIN_NUMBERED;
+    else if (c->is_declaration && t->origin == LII_ORIGIN_DECLARED)
+        origin = LII_ORIGIN_DECLARED;
+    lii_rows_init(&rows, t->engine);
+    if (origin != t->origin && lii_store_is_given(t->engine))
+        lii_trigger_write_row(t, t->is_enabled, origin, lii_rows_add(&rows, LII_TRIGGER_TABLE, lii_slice(t->id, LI_Z)));
+    status = lii_rows_write(&rows, err);
+    lii_rows_fini(&rows);
+    pthread_mutex_lock(&c->registry->locked.lock);
+    if (status == LI_OK)
+        t->origin = origin;
+    pthread_mutex_unlock(&c->registry->locked.lock);
+    return status;
 }
 
-/* Takes key, which is memory for an ID. */
-static void note_declaration_locked(const trigger_declaration *d, char *key)
+/* outdated is the highest sequence number from before the call. */
+static li_status note_declaration(const trigger_call *c, uint64_t outdated, li_error *err)
 {
-    lii_triggers *r = d->registry;
-    li_trigger *t = d->trigger;
-
-    t->is_restored = 0;
-    t->origin = d->origin;
-    t->is_declared = d->is_declared;
-    t->is_late = d->is_late;
-    memcpy(key, t->id, sizeof t->id);
-    lii_free(r->allocator, lii_table_remove(&r->locked.declared_ids, key, strlen(key)));
-    if (t->is_declared)
-        lii_table_put(&r->locked.declared_ids, key, strlen(key), key, NULL);
-    else
-        lii_free(r->allocator, key);
-    lii_firing_unpark_locked(r, t);
-}
-
-/* Takes alias. */
-static void note_call_locked(const trigger_declaration *d, trigger_alias *alias)
-{
-    lii_triggers *r = d->registry;
-    li_slice id = numbered_id(d->group, ++d->group->n_calls, alias->of_call);
-
-    d->group->is_declared = 1;
-    memcpy(alias->stored, d->trigger->id, sizeof alias->stored);
-    if (lii_slice_is(id, alias->stored))
-        lii_free(r->allocator, alias);
-    else
-        lii_table_put(&r->locked.aliases, id.ptr, id.len, alias, NULL);
-}
-
-/* The caller holds `changing`, and gets a reference to d->trigger. */
-static li_status run_declaration(trigger_declaration *d, li_error *err)
-{
-    lii_triggers *r = d->registry;
-    trigger_alias *alias = NULL;
+    const li_trigger *t = c->trigger;
+    lii_wiring wiring = lii_trigger_wiring(t);
+    lii_declaration d = { LII_WIRING_TRIGGER, wiring.name, wiring.slot, lii_trigger_content(t),
+                          t->origin == LII_ORIGIN_OTHER, lii_slice(t->id, LI_Z), { NULL, 0 } };
     li_status status;
-    char *key;
+    lii_buf row;
+
+    if (!c->is_declaration) {
+        lii_program_withdraw(t->engine, wiring.name);
+        return LI_OK;
+    }
+    lii_buf_init(&row, c->registry->allocator);
+    lii_trigger_write_row(t, t->is_enabled, c->group ? LII_ORIGIN_NUMBERED : LII_ORIGIN_DECLARED, &row);
+    d.value = lii_piece(row.data, row.len);
+    if (row.status == LI_OK)
+        status = lii_program_declare(t->engine, &d, lii_store_is_given(t->engine) ? outdated : 0, err);
+    else
+        status = lii_no_memory(err, "a trigger");
+    lii_buf_fini(&row);
+    return status;
+}
+
+/* The caller holds `changing`, and gets a reference to c->trigger. */
+static li_status run_call(trigger_call *c, int is_on_call, li_error *err)
+{
+    lii_triggers *r = c->registry;
+    uint64_t outdated = r->locked.sequence;
+    li_status status = LI_OK;
 
     pthread_mutex_lock(&r->locked.lock);
-    status = reserve_declaration_locked(d);
+    if (is_on_call)
+        status = number_call_locked(c);
     pthread_mutex_unlock(&r->locked.lock);
-    key = status == LI_OK ? lii_alloc(r->allocator, sizeof d->id) : NULL;
-    if (key && d->group)
-        alias = lii_alloc(r->allocator, sizeof *alias);
-    if (!key || (d->group && !alias)) {
-        lii_free(r->allocator, key);
+    if (status != LI_OK)
         return lii_no_memory(err, "a trigger");
-    }
-    d->checksum = lii_trigger_declared(d->kind, &d->spec);
-    d->trigger = find_unchanged(d);
-    status = d->trigger ? adopt_trigger(d, err) : store_declaration(d, err);
-    if (status != LI_OK) {
-        lii_free(r->allocator, alias);
-        lii_free(r->allocator, key);
+    c->checksum = lii_trigger_declared(c->kind, &c->spec);
+    c->trigger = find_unchanged(c);
+    status = c->trigger ? adopt_trigger(c, err) : store_call(c, err);
+    if (status == LI_OK)
+        status = note_declaration(c, outdated, err);
+    if (status != LI_OK)
         return status;
-    }
     pthread_mutex_lock(&r->locked.lock);
-    note_declaration_locked(d, key);
-    if (alias)
-        note_call_locked(d, alias);
+    c->trigger->is_restored = 0;
+    if (is_on_call) {
+        c->group->n_calls++;
+        memcpy(c->entry->stored, c->trigger->id, sizeof c->entry->stored);
+    }
+    lii_firing_unpark_locked(r, c->trigger); /* out of memory, the reconciliation does it */
     pthread_mutex_unlock(&r->locked.lock);
-    atomic_fetch_add_explicit(&d->trigger->refs, 1, memory_order_relaxed);
+    atomic_fetch_add_explicit(&c->trigger->refs, 1, memory_order_relaxed);
     return LI_OK;
 }
 
-static li_status declare_trigger(li_engine *engine, const li_trigger_spec *spec, lii_origin origin,
-                                 li_trigger **trigger, li_error *err)
+static li_status make_call(li_engine *engine, const li_trigger_spec *spec, int is_on_call, trigger_call *c, li_error *err)
 {
-    trigger_declaration d = { .origin = origin };
     lii_buf unused; /* it is for LI_TRIGGER_BY_FORM */
-    li_status status = lii_trigger_spec_read_new(engine, spec, LI_TRIGGER_DECLARED, &d.spec, &d.kind, &unused, err);
+    li_status status = lii_trigger_spec_read_new(engine, spec, LI_TRIGGER_DECLARED, &c->spec, &c->kind, &unused, err);
 
+    if (c->spec.function.len > 0 && c->spec.function.len < sizeof c->function)
+        memcpy(c->function, c->spec.function.ptr, c->spec.function.len);
     if (status != LI_OK)
         return status;
     lii_buf_fini(&unused);
-    if (!d.spec.id.ptr && origin != LII_ORIGIN_NUMBERED)
+    if (!c->spec.id.ptr && !is_on_call)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, "id",
                          "a trigger must have an ID to be created or replaced with put");
-    d.is_declared = origin == LII_ORIGIN_NUMBERED || (d.spec.flags & LI_TRIGGER_DECLARED);
-    if (d.spec.flags & LI_TRIGGER_DECLARED) {
-        lii_stage stage = lii_engine_stage(engine);
-
-        d.origin = stage == LII_STAGE_DECLARING ? LII_ORIGIN_NAMED : LII_ORIGIN_OTHER;
-        d.is_late = stage == LII_STAGE_RUNNING;
-    }
-    status = lii_triggers_open(engine, &d.registry, err);
+    c->is_declaration = is_on_call || ((c->spec.flags & LI_TRIGGER_DECLARED) && lii_function_is_open(engine, c->function));
+    status = lii_triggers_open(engine, &c->registry, err);
     if (status != LI_OK)
         return status;
-    pthread_mutex_lock(&d.registry->changing);
-    status = run_declaration(&d, err);
-    pthread_mutex_unlock(&d.registry->changing);
+    pthread_mutex_lock(&c->registry->changing);
+    status = run_call(c, is_on_call, err);
+    pthread_mutex_unlock(&c->registry->changing);
     if (status != LI_OK)
         return status;
-    if (trigger)
-        *trigger = d.trigger;
-    lii_trigger_lint(d.trigger);
-    lii_trigger_release(d.trigger);
+    lii_trigger_lint(c->trigger);
+    lii_trigger_release(c->trigger);
     return LI_OK;
 }
 
 li_status li_trigger_put(li_engine *engine, const li_trigger_spec *spec, li_trigger **trigger, li_error *err)
 {
+    trigger_call c = { .registry = NULL };
+    li_status status;
+
     lii_settings_catch_up(engine, 1);
-    return declare_trigger(engine, spec, LII_ORIGIN_OTHER, trigger, err);
+    status = make_call(engine, spec, 0, &c, err);
+    if (status == LI_OK && trigger)
+        *trigger = c.trigger;
+    return c.spec.flags & LI_TRIGGER_DECLARED ? lii_function_note_wiring(engine, c.function, status) : status;
 }
 
 /* The lock keeps processes that start together from giving one ID to different triggers. */
 li_status lii_trigger_declare(li_engine *engine, const li_trigger_spec *spec, li_error *err)
 {
+    trigger_call c = { .registry = NULL };
     li_status status = lii_settings_hold(engine, err);
 
     if (status != LI_OK)
         return status;
-    status = declare_trigger(engine, spec, LII_ORIGIN_NUMBERED, NULL, err);
+    status = make_call(engine, spec, 1, &c, err);
     li_settings_unlock(engine);
-    return status;
-}
-
-/* A guess about the origin is enough only for a dormant trigger, which does not fire anyway. A declared
- * trigger is revived if an older version of the program has superseded it since, because that version's is removed. */
-static void choose_pruned(lii_swap *swap)
-{
-    const lii_triggers *r = swap->registry;
-
-    for (size_t i = 0; i < r->locked.count; i++) {
-        li_trigger *t = r->locked.list[i];
-
-        if (t->is_declared && t->is_superseded)
-            lii_marks_add(&swap->marks, t, t->call.position, 0);
-        if (!is_stale_trigger(t))
-            continue;
-        if (t->origin != LII_ORIGIN_GUESSED || lii_trigger_is_dormant(t))
-            lii_swap_remove(swap, t);
-        else
-            lii_log(lii_engine_logger(r->engine), LI_LOG_WARN,
-                    "%s: the undeclared trigger %s stays, because its origin is unknown; li_trigger_remove removes it",
-                    lii_trigger_label(t), t->id);
-    }
-}
-
-/* Stores the origin of the puts with LI_TRIGGER_DECLARED that came after the engine's start. */
-static li_status declare_late_puts(lii_triggers *r, li_error *err)
-{
-    for (size_t i = 0; i < r->locked.count; i++) {
-        li_trigger *t = r->locked.list[i];
-        li_status status;
-
-        if (!t->is_late)
-            continue;
-        status = lii_trigger_store_origin(t, LII_ORIGIN_NAMED, err);
-        if (status != LI_OK)
-            return status;
-        pthread_mutex_lock(&r->locked.lock);
-        t->origin = LII_ORIGIN_NAMED;
-        t->is_late = 0;
-        pthread_mutex_unlock(&r->locked.lock);
-    }
-    return LI_OK;
-}
-
-li_status lii_triggers_prune(li_engine *engine, li_error *err)
-{
-    lii_triggers *r;
-    li_status status = lii_triggers_open(engine, &r, err);
-    lii_swap swap;
-
-    if (status != LI_OK)
-        return status;
-    pthread_mutex_lock(&r->changing);
-    if (lii_swap_init(&swap, r, 0) == LI_OK) {
-        choose_pruned(&swap);
-        status = apply_swap(&swap, "which the program no longer declares", err);
-    } else {
-        status = lii_no_memory(err, "triggers");
-    }
-    lii_swap_fini(&swap);
-    if (status == LI_OK)
-        status = declare_late_puts(r, err);
-    pthread_mutex_unlock(&r->changing);
     return status;
 }

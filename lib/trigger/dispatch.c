@@ -146,7 +146,7 @@ void lii_choice_offer(lii_choice *choice, li_trigger *t)
     const lii_kind_code *code = o->kind->code;
     const li_trigger *best = choice->best;
 
-    if (t->kind != o->kind || !t->is_enabled || !lii_matches(t, o) || !lii_trigger_accepts_locked(t))
+    if (t->kind != o->kind || !t->is_enabled || !lii_matches(t, o) || !lii_trigger_fires(t))
         return;
     if (!best || (code->better && code->better(t, best, o)) ||
         (t->sequence < best->sequence && (!code->better || !code->better(best, t, o))))
@@ -207,7 +207,7 @@ static li_trigger **collect_locked(lii_triggers *r, const lii_occurrence *o, siz
     for (i = 0; i < r->locked.count; i++) {
         li_trigger *t = r->locked.list[i];
 
-        if (t->kind != o->kind || !t->is_enabled || !lii_matches(t, o) || !lii_trigger_accepts_locked(t))
+        if (t->kind != o->kind || !t->is_enabled || !lii_matches(t, o) || !lii_trigger_fires(t))
             continue;
         if (*n == 1 && (o->kind->flags & LII_KIND_ONE)) {
             if (!o->kind->code || !o->kind->code->better || !o->kind->code->better(t, list[0], o))
@@ -383,7 +383,6 @@ static li_status find_takers(lii_triggers *r, lii_occasion *o, li_trigger ***lis
 
     pthread_mutex_lock(&r->locked.lock);
     *list = collect_locked(r, &o->occurrence, n, &status);
-    *n = lii_rollout_prefer_own_locked(*list, *n);
     if (*n > 0 && code && code->guard)
         o->guard = code->guard((*list)[0]);
     o->occurrence.sequence = ++r->locked.occurrences;

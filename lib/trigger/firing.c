@@ -327,7 +327,7 @@ li_status lii_firing_unpark_locked(lii_triggers *r, li_trigger *t)
     lii_firing *f = lii_firing_of(t);
     li_status status;
 
-    if (!f || !t->is_parked || !lii_trigger_fires(t))
+    if (!f || !t->is_parked || !t->is_enabled || !lii_schedule_runs_here(t))
         return LI_OK;
     f->is_unchecked = lii_last_run_is_kept(t);
     status = start_locked(r, t, f, f->done_ms, 0);
@@ -660,7 +660,7 @@ static void delay_over(lii_timer *timer)
 
     pthread_mutex_lock(&r->locked.lock);
     unlink_delayed_locked(r, d);
-    is_enabled = lii_trigger_fires(t);
+    is_enabled = t->is_enabled;
     pthread_mutex_unlock(&r->locked.lock);
     lii_free(r->allocator, d);
     if (is_enabled)
@@ -823,7 +823,7 @@ static li_status check_last_run_locked(lii_triggers *r, li_trigger *t)
     return LI_OK;
 }
 
-/* A dormant schedule keeps its progress, because the program may still declare it. */
+/* A schedule that this process has not declared keeps its progress, because the process may still declare it. */
 static void park_locked(lii_triggers *r, li_trigger *t)
 {
     lii_heap_remove(&r->locked.due, &t->due);
@@ -840,15 +840,13 @@ void lii_firing_run(lii_timer *timer)
     uint64_t first_ms = 0;
     uint64_t window_ms;
     li_trigger *t;
-    int is_doubled;
     int must_wait;
 
     pthread_mutex_lock(&r->locked.lock);
     t = first_due_locked(r, now_ms);
     if (t)
         atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
-    is_doubled = t && lii_trigger_is_doubled_locked(r, t);
-    if (t && !lii_trigger_accepts_locked(t))
+    if (t && !lii_schedule_runs_here(t))
         park_locked(r, t);
     else if (t && needs_last_run_locked(t, now_ms))
         status = check_last_run_locked(r, t);
@@ -863,9 +861,6 @@ void lii_firing_run(lii_timer *timer)
     pthread_mutex_unlock(&r->locked.lock);
     if (!t)
         return;
-    if (is_doubled)
-        lii_trigger_warn(t, "this undeclared schedule fires in addition to the declared one; "
-                            "if it is obsolete, call li_engine_prune or li_trigger_remove");
     report_skipped(t, run, first_ms);
     window_ms = lii_firing_of(t)->window_ms;
     must_wait = window_ms > 0 || (needs_worker(t) && lii_engine_is_threaded(r->engine));

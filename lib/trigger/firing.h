@@ -51,15 +51,15 @@ void lii_firing_run(struct lii_timer *timer);
 void lii_firing_follow_step(li_engine *engine); /* the wall clock has stepped */
 
 /* ---- last_run.c: the time of a schedule's last run, in the store. Reading and storing may block */
+#define LII_LAST_RUN_TABLE "last-run"
 int lii_last_run_is_kept(const li_trigger *t);
 li_status lii_last_run_read(const li_trigger *t, uint64_t *last_ms); /* leaves last_ms unchanged if it has never run */
 void lii_last_run_store(li_trigger *t, uint64_t last_ms);
-li_store_change lii_last_run_removal(const li_trigger *t);
 
 /* ---- firings on their way through a flexible window */
 typedef struct lii_delayed lii_delayed;
 void lii_delayed_free(struct lii_triggers *triggers);
-/* Lets a schedule that is no longer dormant go on where it stopped. Other triggers are left alone. Errors: LI_E_NOMEM. */
+/* Lets a parked schedule that now runs in this process go on where it stopped. Other triggers are left alone. Errors: LI_E_NOMEM. */
 li_status lii_firing_unpark_locked(struct lii_triggers *r, li_trigger *t);
 
 #endif

@@ -1,22 +1,9 @@
-/* follow.c - applies the triggers and marks that other engines have changed. The engine's follower calls it
+/* follow.c - applies the triggers that other engines have changed. The engine's follower calls it
  * (lib/open.c). All rows of a refresh take effect together, because a deployment writes them together. Deliveries that
  * are under way finish with the old trigger. */
 #include "base/log.h"
 #include "trigger/firing.h"
 #include "trigger/swap.h"
-
-static li_status read_changed(lii_triggers *r, const li_store_change *change, li_trigger **out)
-{
-    li_status status;
-
-    pthread_mutex_lock(&r->loading);
-    r->restorer = pthread_self();
-    atomic_store_explicit(&r->is_restoring, 1, memory_order_release);
-    status = lii_trigger_read(r->engine, change->key, change->value, out);
-    atomic_store_explicit(&r->is_restoring, 0, memory_order_release);
-    pthread_mutex_unlock(&r->loading);
-    return status;
-}
 
 static int is_same_trigger(const li_trigger *a, const li_trigger *b)
 {
@@ -27,17 +14,10 @@ static int is_same_trigger(const li_trigger *a, const li_trigger *b)
     return lii_slice_equal(a->function, b->function) && lii_slice_equal(a->options, b->options);
 }
 
-/* Whether t stays although the store has lost its row. The store may have another version of a numbered trigger, and
- * both would fire, unless it has lost the function too. */
-static int keeps_lost_trigger(lii_triggers *r, const li_trigger *t)
+/* Whether t stays although the store has lost its row. */
+static int keeps_lost_trigger(const li_trigger *t)
 {
-    int is_current, is_named;
-
-    pthread_mutex_lock(&r->locked.lock);
-    is_current = !lii_trigger_is_dormant(t) && !t->is_superseded && !t->is_displaced;
-    is_named = t->is_declared && !lii_trigger_is_numbered(t);
-    pthread_mutex_unlock(&r->locked.lock);
-    return is_current && (is_named || lii_function_is_lost(r->engine, t->function));
+    return lii_trigger_is_own(t) || lii_function_is_lost(t->engine, t->function);
 }
 
 li_status lii_triggers_store_lost(li_engine *engine, li_error *err)
@@ -66,6 +46,23 @@ li_status lii_triggers_store_lost(li_engine *engine, li_error *err)
     return status;
 }
 
+/* A process that has lost one of its own triggers needs the others of that slot. */
+static void note_removal(const li_trigger *old)
+{
+    lii_wiring wiring = lii_trigger_wiring(old);
+
+    if (lii_trigger_is_own(old))
+        lii_program_unskip(old->program, wiring.slot);
+    lii_program_withdraw(old->engine, wiring.name);
+}
+
+static int is_of_declaration(const li_trigger *old, const li_store_change *change)
+{
+    if (change->is_removal)
+        return old && lii_trigger_is_declaration(old);
+    return lii_trigger_row_origin(lii_row_object(change->value)) != LII_ORIGIN_OTHER;
+}
+
 static li_status add_change(lii_swap *swap, const li_store_change *change)
 {
     li_trigger *old = lii_trigger_find(swap->registry, change->key);
@@ -73,16 +70,18 @@ static li_status add_change(lii_swap *swap, const li_store_change *change)
     li_status status = LI_OK;
     int is_update;
 
+    if (is_of_declaration(old, change))
+        lii_program_touch(swap->registry->engine);
     if (old)
-        old->is_lost = lii_settings_is_lost(old->engine, change) && keeps_lost_trigger(swap->registry, old);
+        old->is_lost = lii_settings_is_lost(old->engine, change) && keeps_lost_trigger(old);
     if (old && old->is_lost)
         return LI_OK;
     if (!change->is_removal)
-        status = read_changed(swap->registry, change, &t);
+        status = lii_trigger_read(swap->registry->engine, change->key, change->value, &t);
     if (status != LI_OK)
         return status;
     is_update = t && old && old->created_ms == t->created_ms && old->sequence == t->sequence;
-    if (is_update && !old->is_displaced && is_same_trigger(old, t)) {
+    if (is_update && is_same_trigger(old, t)) {
         pthread_mutex_lock(&swap->registry->locked.lock);
         old->origin = t->origin;
         lii_firing_unpark_locked(swap->registry, old);
@@ -90,6 +89,8 @@ static li_status add_change(lii_swap *swap, const li_store_change *change)
         lii_trigger_release(t);
         return LI_OK;
     }
+    if (old && !t)
+        note_removal(old);
     if (old)
         lii_swap_remove(swap, old);
     if (t)
@@ -120,14 +121,6 @@ static li_status add_changes(lii_swap *swap, const li_store_change *changes, siz
     return LI_OK;
 }
 
-/* A mark is removed only with its trigger. */
-static void add_marks(lii_swap *swap, const li_store_change *changes, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (lii_slice_is(changes[i].table, LII_MARK_TABLE) && !changes[i].is_removal)
-            lii_marks_add_row(&swap->marks, changes[i].key, changes[i].value);
-}
-
 li_status lii_triggers_follow(void *engine, const li_store_change *changes, size_t n)
 {
     lii_triggers *r = lii_triggers_get(engine);
@@ -140,26 +133,14 @@ li_status lii_triggers_follow(void *engine, const li_store_change *changes, size
     lii_table_init(&seen, r->allocator);
     pthread_mutex_lock(&r->changing);
     status = lii_swap_init(&swap, r, n);
-    add_marks(&swap, changes, n);
     if (status == LI_OK)
         status = add_changes(&swap, changes, n, &seen);
     if (status == LI_OK)
         status = lii_swap_prepare(&swap);
-    if (status == LI_OK)
-        status = lii_rollout_follow(&swap, &seen);
     if (status == LI_OK)
         lii_swap_commit(&swap);
     lii_swap_fini(&swap);
     pthread_mutex_unlock(&r->changing);
     lii_table_fini(&seen);
     return status;
-}
-
-/* If the refresh has triggers too, lii_triggers_follow has applied its marks already. */
-li_status lii_marks_follow(void *engine, const li_store_change *changes, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (lii_slice_is(changes[i].table, "trigger"))
-            return LI_OK;
-    return lii_triggers_follow(engine, changes, n);
 }

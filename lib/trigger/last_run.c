@@ -9,8 +9,6 @@
 #include "trigger/firing.h"
 #include "trigger/trigger.h"
 
-static const char last_run_table[] = "last-run";
-
 int lii_last_run_is_kept(const li_trigger *t)
 {
     const lii_firing *f = lii_firing_of(t);
@@ -29,14 +27,9 @@ static void take_last_run(void *last_ms, const char *data, size_t len)
 /* A damaged row counts as none, so that it cannot hold up the other schedules. */
 li_status lii_last_run_read(const li_trigger *t, uint64_t *last_ms)
 {
-    li_status status = lii_store_get(t->engine, LII_S(last_run_table), lii_slice(t->id, LI_Z), take_last_run, last_ms);
+    li_status status = lii_store_get(t->engine, LII_S(LII_LAST_RUN_TABLE), lii_slice(t->id, LI_Z), take_last_run, last_ms);
 
     return status == LI_E_NOT_FOUND || status == LI_E_CORRUPT ? LI_OK : status;
-}
-
-li_store_change lii_last_run_removal(const li_trigger *t)
-{
-    return (li_store_change){ .table = LII_S(last_run_table), .key = lii_slice(t->id, LI_Z), .is_removal = 1 };
 }
 
 static int has_trigger_with_id(const li_trigger *t)
@@ -51,7 +44,7 @@ static int has_trigger_with_id(const li_trigger *t)
 
 void lii_last_run_store(li_trigger *t, uint64_t last_ms)
 {
-    li_store_change change = { .table = LII_S(last_run_table), .key = lii_slice(t->id, LI_Z) };
+    li_store_change change = { .table = LII_S(LII_LAST_RUN_TABLE), .key = lii_slice(t->id, LI_Z) };
     li_error err = LI_ERROR_INIT;
     li_status status;
     char text[24];

@@ -54,14 +54,14 @@ static void tell(lii_triggers *r, const li_trigger *t, void (*each)(void *user, 
 {
     li_trigger_info info;
     int32_t is_enabled;
-    int is_dormant;
+    int is_skipped;
 
     pthread_mutex_lock(&r->locked.lock);
     is_enabled = t->is_enabled;
-    is_dormant = lii_trigger_is_dormant(t);
+    is_skipped = is_enabled && (!lii_trigger_fires(t) || !lii_schedule_runs_here(t));
     pthread_mutex_unlock(&r->locked.lock);
     fill_info(t, is_enabled, &info);
-    if (is_dormant)
+    if (is_skipped)
         info.warning = "it does not fire in this process, which has not declared it";
     each(user, &info);
 }

@@ -221,7 +221,7 @@ static li_trigger *trigger_new(li_engine *engine, const lii_field *fields, li_sl
     if (options.len > 0)
         memcpy(t->texts + function.len + 1, options.ptr, options.len);
     t->options = lii_piece(t->texts + function.len + 1, options.len);
-    t->created_ms = li_engine_now_ms(engine);
+    t->created_ms = t->stored_ms = li_engine_now_ms(engine);
     if (id.ptr) {
         memcpy(t->id, id.ptr, id.len);
     } else {

@@ -77,8 +77,6 @@ static lii_trigger_chain *chain_of(li_trigger *t, int which)
 {
     if (which == LII_AT_CONTENT)
         return &t->alike;
-    if (which == LII_AT_CALL)
-        return &t->versions;
     return which == LII_AT_SOURCE ? &t->same : &t->at;
 }
 
@@ -86,8 +84,6 @@ static li_slice key_of(const li_trigger *t, int which)
 {
     if (which == LII_AT_CONTENT)
         return lii_piece((const char *)&t->declared, sizeof t->declared);
-    if (which == LII_AT_CALL)
-        return lii_piece((const char *)&t->call, sizeof t->call);
     return which == LII_AT_SOURCE ? lii_piece(t->source_arn, strlen(t->source_arn)) : lii_option_text(t, t->kind->place);
 }
 
@@ -146,20 +142,15 @@ void lii_triggers_changed_locked(lii_triggers *r, const li_trigger *t)
 /* LI_E_NOMEM: it is not among them. */
 li_status lii_source_link_locked(lii_triggers *r, li_trigger *t)
 {
-    li_status status = lii_trigger_join_locked(r, t);
+    li_status status = lii_table_reserve(&r->locked.by_content, 1);
 
-    if (status == LI_OK && t->group)
-        status = lii_table_reserve(&r->locked.by_content, 1);
-    if (status == LI_OK && t->group)
-        status = lii_table_reserve(&r->locked.by_call, 1);
+    t->program = r->program;
     if (status == LI_OK)
         status = link_locked(&r->locked.by_source, t, LII_AT_SOURCE);
     if (status == LI_OK && has_place(t) && (status = link_locked(&r->locked.by_place, t, LII_AT_PLACE)) != LI_OK)
         unlink_locked(&r->locked.by_source, t, LII_AT_SOURCE);
-    if (status == LI_OK && t->group) {
+    if (status == LI_OK)
         link_locked(&r->locked.by_content, t, LII_AT_CONTENT);
-        link_locked(&r->locked.by_call, t, LII_AT_CALL);
-    }
     lii_triggers_changed_locked(r, t);
     return status;
 }
@@ -167,22 +158,10 @@ li_status lii_source_link_locked(lii_triggers *r, li_trigger *t)
 void lii_source_unlink_locked(lii_triggers *r, li_trigger *t)
 {
     unlink_locked(&r->locked.by_source, t, LII_AT_SOURCE);
-    if (t->group) {
-        unlink_locked(&r->locked.by_content, t, LII_AT_CONTENT);
-        unlink_locked(&r->locked.by_call, t, LII_AT_CALL);
-    }
+    unlink_locked(&r->locked.by_content, t, LII_AT_CONTENT);
     if (has_place(t))
         unlink_locked(&r->locked.by_place, t, LII_AT_PLACE);
     lii_triggers_changed_locked(r, t);
-}
-
-void lii_trigger_move_call_locked(lii_triggers *r, li_trigger *t, uint64_t position)
-{
-    if (t->call.position == position)
-        return;
-    unlink_locked(&r->locked.by_call, t, LII_AT_CALL);
-    t->call.position = position;
-    link_locked(&r->locked.by_call, t, LII_AT_CALL);
 }
 
 li_status lii_trigger_link_stored_locked(lii_triggers *r, li_trigger *t)
@@ -193,7 +172,6 @@ li_status lii_trigger_link_stored_locked(lii_triggers *r, li_trigger *t)
         (t->is_enabled && lii_firing_reserve_locked(r, t) != LI_OK) || lii_source_link_locked(r, t) != LI_OK)
         return LI_E_NOMEM;
     lii_table_put(&r->locked.by_id, t->id, strlen(t->id), t, NULL);      /* there is room */
-    lii_trigger_count_locked(r, t);
     for (i = r->locked.count++; i > 0 && r->locked.list[i - 1]->sequence > t->sequence; i--)
         r->locked.list[i] = r->locked.list[i - 1];
     r->locked.list[i] = t;
@@ -259,7 +237,8 @@ static void count_waiting(void *registry, lii_unstored *unstored)
 static void *registry_make(li_engine *engine)
 {
     const li_allocator *allocator = lii_engine_allocator(engine);
-    lii_triggers *r = lii_zalloc(allocator, sizeof *r);
+    lii_program *program = lii_program_of(engine);
+    lii_triggers *r = program ? lii_zalloc(allocator, sizeof *r) : NULL;
 
     if (!r)
         return NULL;
@@ -284,37 +263,21 @@ static void *registry_make(li_engine *engine)
     r->timer.urgency = LII_URGENT_STORAGE;
     r->timer.user = r;
     r->timer.is_passive = 1;
-    r->superseding.run = lii_supersede_run;
-    r->superseding.user = r;
-    r->superseding.is_passive = 1;
+    r->program = program;
     lii_table_init(&r->locked.by_id, allocator);
     lii_table_init(&r->locked.by_source, allocator);
     lii_table_init(&r->locked.by_place, allocator);
     lii_table_init(&r->locked.place_records, allocator);
     lii_table_init(&r->locked.by_content, allocator);
-    lii_table_init(&r->locked.by_call, allocator);
-    lii_table_init(&r->locked.groups, allocator);
-    lii_table_init(&r->locked.declared_ids, allocator);
-    lii_table_init(&r->locked.aliases, allocator);
-    lii_intern_init(&r->locked.contested, allocator);
+    lii_table_init(&r->locked.calls, allocator);
     lii_intern_init(&r->locked.names, allocator);
     lii_heap_init(&r->locked.due, allocator);
     lii_registry_counts(engine, LII_REGISTRY_TRIGGERS, registry_count);
     lii_registry_stopped(engine, LII_REGISTRY_TRIGGERS, report_waiting);
     lii_registry_unstored(engine, LII_REGISTRY_TRIGGERS, count_waiting);
     lii_engine_on_step(engine, lii_firing_follow_step);
-    lii_engine_before_free(engine, lii_supersede_before_free);
     lii_kinds_init(r);
     return r;
-}
-
-static void free_with_values(lii_table *table)
-{
-    const lii_table_slot *slot;
-
-    for (size_t i = 0; (slot = lii_table_next(table, &i)) != NULL; i++)
-        lii_free(table->allocator, slot->value);
-    lii_table_fini(table);
 }
 
 static void registry_free(void *registry)
@@ -323,11 +286,10 @@ static void registry_free(void *registry)
     size_t i;
 
     lii_timer_cancel(r->engine, &r->timer);
-    lii_timer_cancel(r->engine, &r->superseding);
     report_waiting(r);
     lii_delayed_free(r);
     lii_deliveries_free(r);
-    free_with_values(&r->locked.place_records);
+    lii_table_free_values(&r->locked.place_records);
     for (i = 0; i < r->locked.count; i++)
         lii_trigger_release(r->locked.list[i]);
     lii_free(r->allocator, r->locked.list);
@@ -337,11 +299,7 @@ static void registry_free(void *registry)
     lii_table_fini(&r->locked.by_source);
     lii_table_fini(&r->locked.by_place);
     lii_table_fini(&r->locked.by_content);
-    lii_table_fini(&r->locked.by_call);
-    free_with_values(&r->locked.groups);
-    free_with_values(&r->locked.declared_ids);
-    free_with_values(&r->locked.aliases);
-    lii_intern_fini(&r->locked.contested);
+    lii_table_free_values(&r->locked.calls);
     lii_intern_fini(&r->locked.names);
     lii_kinds_fini(r);
     pthread_mutex_destroy(&r->loading);

@@ -48,12 +48,7 @@ static li_status replace_all(lii_swap *swap, const lii_trigger_kind *kind, const
     if (r->locked.count - swap->n_removed + n > (uint64_t)limit)
         return lii_error(err, LI_E_FULL, LI_DETAIL_NONE, "limits.triggers", "too many triggers: limits.triggers is %lld",
                          (long long)limit);
-    if (lii_swap_prepare(swap) != LI_OK)
-        return lii_no_memory(err, "a trigger");
-    status = lii_swap_store(swap, err);
-    if (status == LI_OK)
-        lii_swap_commit(swap);
-    return status;
+    return lii_swap_apply(swap, "", err);
 }
 
 li_status lii_triggers_put(li_engine *engine, const lii_trigger_kind *kind, const char *source_arn, const li_trigger_spec *specs,

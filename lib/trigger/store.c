@@ -5,7 +5,7 @@
 #include "trigger/firing.h"
 #include "trigger/swap.h"
 
-static const char table[] = "trigger";
+static const char table[] = LII_TRIGGER_TABLE;
 
 static li_store_change change_of(const li_trigger *t)
 {
@@ -17,7 +17,8 @@ static li_store_change change_of(const li_trigger *t)
     return change;
 }
 
-static const char *const origin_names[] = { [LII_ORIGIN_OTHER] = "other", [LII_ORIGIN_NUMBERED] = "numbered", [LII_ORIGIN_NAMED] = "named" };
+static const char *const origin_names[] = { [LII_ORIGIN_OTHER] = "other", [LII_ORIGIN_NAMED] = "named", [LII_ORIGIN_DECLARED] = "declared",
+                                            [LII_ORIGIN_NUMBERED] = "numbered", [LII_ORIGIN_INFERRED] = "numbered" };
 
 /* A key may have any bytes. It is stored beside the options, because those belong to the kind. */
 static void write_unique_key(lii_json_writer *w, li_slice key)
@@ -42,7 +43,7 @@ static li_slice read_unique_key(lii_json_value row, char bytes[KEY_DIGITS_MAX])
     return len > 0 && len <= LI_IDEMPOTENCY_KEY_MAX ? lii_piece(bytes, len) : lii_piece(NULL, 0);
 }
 
-static void write_row_as(const li_trigger *t, int is_enabled, lii_origin origin, uint64_t stored_ms, lii_buf *row)
+void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origin, lii_buf *row)
 {
     lii_json_writer w;
 
@@ -56,7 +57,7 @@ static void write_row_as(const li_trigger *t, int is_enabled, lii_origin origin,
     lii_json_member_u64(&w, "created_ms", t->created_ms);
     lii_json_member_u64(&w, "declared", t->declared);
     if (lii_last_run_is_kept(t)) /* earlier times of its schedule were not missed */
-        lii_json_member_u64(&w, "stored_ms", stored_ms);
+        lii_json_member_u64(&w, "stored_ms", t->stored_ms);
     if (origin != LII_ORIGIN_GUESSED)
         lii_json_member_string(&w, "origin", origin_names[origin], LI_Z);
     if (t->unique_key.ptr)
@@ -64,11 +65,6 @@ static void write_row_as(const li_trigger *t, int is_enabled, lii_origin origin,
     lii_json_key(&w, "options");
     lii_json_raw(&w, t->options.ptr, t->options.len);
     lii_json_close(&w, '}');
-}
-
-static void write_row(const li_trigger *t, int is_enabled, lii_buf *row)
-{
-    write_row_as(t, is_enabled, t->origin, li_engine_now_ms(t->engine), row);
 }
 
 static li_status no_memory(li_error *err)
@@ -85,7 +81,7 @@ li_status lii_trigger_store_with(const li_trigger *t, int is_enabled, const li_s
     if (status != LI_OK || !lii_store_is_given(t->engine))
         return status;
     lii_buf_init(&row, lii_engine_allocator(t->engine));
-    write_row(t, is_enabled, &row);
+    lii_trigger_write_row(t, is_enabled, t->origin, &row);
     changes[0] = change_of(t);
     changes[0].value = lii_piece(row.data, row.len);
     if (more)
@@ -95,96 +91,75 @@ li_status lii_trigger_store_with(const li_trigger *t, int is_enabled, const li_s
     return status;
 }
 
-li_status lii_trigger_store(const li_trigger *t, int is_enabled, li_error *err)
+/* A schedule that is enabled now has missed nothing. */
+li_status lii_trigger_store(li_trigger *t, int is_enabled, li_error *err)
 {
-    return t->is_displaced ? LI_OK : lii_trigger_store_with(t, is_enabled, NULL, err);
+    t->stored_ms = li_engine_now_ms(t->engine);
+    return lii_trigger_store_with(t, is_enabled, NULL, err);
 }
 
-/* The row keeps its time, so that a missed run survives a kill right after this. */
-li_status lii_trigger_store_origin(const li_trigger *t, lii_origin origin, li_error *err)
+/* An older ended row with its ID goes too, or that could return. */
+static void remove_trigger_rows(lii_rows *rows, const li_trigger *t)
 {
-    li_store_change change = change_of(t);
-    li_status status;
+    li_slice id = lii_slice(t->id, LI_Z);
+
+    lii_rows_remove(rows, table, id);
+    lii_trigger_remove_ended(rows, id);
+    if (lii_last_run_is_kept(t))
+        lii_rows_remove(rows, LII_LAST_RUN_TABLE, id);
+}
+
+static void end_trigger_row(lii_rows *rows, const li_trigger *t)
+{
     lii_buf row;
 
-    if (!lii_store_is_given(t->engine))
-        return LI_OK;
     lii_buf_init(&row, lii_engine_allocator(t->engine));
-    write_row_as(t, t->is_enabled, origin, t->is_restored ? t->stored_ms : li_engine_now_ms(t->engine), &row);
-    change.value = lii_piece(row.data, row.len);
-    status = row.status == LI_OK ? lii_store_write(t->engine, &change, 1, err) : no_memory(err);
+    lii_trigger_write_row(t, t->is_enabled, t->origin, &row);
+    lii_trigger_end_row(rows, lii_slice(t->id, LI_Z), lii_piece(row.data, row.len));
+    if (row.status != LI_OK)
+        rows->text.status = row.status;
     lii_buf_fini(&row);
-    return status;
 }
 
-enum { ROWS_OF_TRIGGER = 3 };
-
-/* Lists the removals of the trigger's own row, its last run and its mark, as far as it can have them. */
-static size_t list_row_removals(const li_trigger *t, li_store_change *changes)
-{
-    size_t n = 0;
-
-    changes[n] = change_of(t);
-    changes[n++].is_removal = 1;
-    if (lii_last_run_is_kept(t))
-        changes[n++] = lii_last_run_removal(t);
-    if (t->group)
-        changes[n++] = lii_mark_removal(t);
-    return n;
-}
-
-/* The row of a replaced trigger is overwritten instead. */
-static size_t list_removals(const lii_swap *swap, li_store_change *changes)
-{
-    const li_trigger *t;
-    size_t n = 0;
-
-    for (t = swap->removed; t; t = t->next_leaving)
-        if (t->is_leaving != LII_REPLACED)
-            n += list_row_removals(t, changes + n);
-    return n;
-}
-
+/* The row of a replaced trigger is overwritten. An added one that is read from the store was ended. */
 li_status lii_swap_store(const lii_swap *swap, li_error *err)
 {
-    li_engine *engine = swap->registry->engine;
-    size_t n = swap->n_added + lii_marks_count(&swap->marks);
-    li_store_change *changes;
     li_status status;
-    lii_buf rows;
-    size_t i, at = 0;
+    lii_rows rows;
 
-    if (!lii_store_is_given(engine) || n + swap->n_removed == 0)
+    if (!lii_store_is_given(swap->registry->engine))
         return LI_OK;
-    changes = lii_alloc(lii_engine_allocator(engine), (n + ROWS_OF_TRIGGER * swap->n_removed) * sizeof *changes);
-    if (!changes)
-        return no_memory(err);
-    lii_buf_init(&rows, lii_engine_allocator(engine));
-    for (i = 0; i < swap->n_added; i++) {
-        size_t before = rows.len;
-
-        changes[i] = change_of(swap->added[i].trigger);
-        write_row(swap->added[i].trigger, swap->added[i].is_enabled, &rows);
-        changes[i].value.len = rows.len - before;
+    lii_rows_init(&rows, swap->registry->engine);
+    for (const li_trigger *t = swap->removed; t; t = t->next_leaving) {
+        if (t->is_leaving == LII_ENDED)
+            end_trigger_row(&rows, t);
+        else if (t->is_leaving == LII_REMOVED)
+            remove_trigger_rows(&rows, t);
     }
-    for (i = swap->n_added; i < n; i++)
-        changes[i] = lii_mark_write(lii_marks_at(&swap->marks, i - swap->n_added), &rows);
-    for (i = 0; i < n; at += changes[i++].value.len)     /* the buffer stays where it is now */
-        changes[i].value.ptr = rows.data + at;
-    n += list_removals(swap, changes + n);
-    status = rows.status == LI_OK ? lii_store_write(engine, changes, n, err) : no_memory(err);
-    lii_buf_fini(&rows);
-    lii_free(lii_engine_allocator(engine), changes);
+    for (size_t i = 0; i < swap->n_added; i++) {
+        const li_trigger *t = swap->added[i].trigger;
+
+        lii_trigger_write_row(t, swap->added[i].is_enabled, t->origin, lii_rows_add(&rows, table, lii_slice(t->id, LI_Z)));
+        if (t->is_restored)
+            lii_trigger_remove_ended(&rows, lii_slice(t->id, LI_Z));
+    }
+    status = lii_rows_write(&rows, err);
+    lii_rows_fini(&rows);
     return status;
 }
 
 li_status lii_trigger_unstore(const li_trigger *t, li_error *err)
 {
-    li_store_change changes[ROWS_OF_TRIGGER];
+    li_status status;
+    lii_rows rows;
 
     if (!lii_store_is_given(t->engine))
         return LI_OK;
-    return lii_store_write(t->engine, changes, list_row_removals(t, changes), err);
+    lii_rows_init(&rows, t->engine);
+    remove_trigger_rows(&rows, t);
+    status = lii_rows_write(&rows, err);
+    lii_rows_fini(&rows);
+    return status;
 }
 
 typedef struct loading {
@@ -192,21 +167,28 @@ typedef struct loading {
     li_status (*take)(void *user, li_trigger *t);
     void *user;
     li_status status;            /* of the last row that could not be taken for want of memory */
-    lii_buf marks;
 } loading;
 
-/* Releases before 0.8 store no origin. */
-static lii_origin read_origin(const li_trigger *t, lii_json_value name)
+lii_origin lii_trigger_row_origin(lii_json_value row)
 {
-    const char *colon = memchr(t->function.ptr, ':', t->function.len);
-    size_t len = colon ? (size_t)(colon - t->function.ptr) : t->function.len;
-    int has_short_id = lii_trigger_group_len(t) == len + 1 + strlen(t->kind->name) && memcmp(t->id, t->function.ptr, len) == 0;
+    for (lii_origin origin = LII_ORIGIN_NAMED; origin <= LII_ORIGIN_NUMBERED; origin++)
+        if (origin_names[origin] && lii_json_text_is(lii_json_get(row, "origin", LI_Z), origin_names[origin], LI_Z))
+            return origin;
+    return LII_ORIGIN_OTHER;
+}
 
-    if (name.type != LII_JSON_STRING)
-        return has_short_id ? LII_ORIGIN_GUESSED : LII_ORIGIN_OTHER;
-    if (lii_json_text_is(name, origin_names[LII_ORIGIN_NUMBERED], LI_Z))
-        return LII_ORIGIN_NUMBERED;
-    return lii_json_text_is(name, origin_names[LII_ORIGIN_NAMED], LI_Z) ? LII_ORIGIN_NAMED : LII_ORIGIN_OTHER;
+/* Releases before 0.8 store no origin. */
+static lii_origin read_origin(const li_trigger *t, lii_json_value row)
+{
+    char prefix[LII_FUNCTION_MAX + 64];
+    size_t len;
+
+    if (lii_json_get(row, "origin", LI_Z).type == LII_JSON_STRING)
+        return lii_trigger_row_origin(row);
+    len = (size_t)snprintf(prefix, sizeof prefix, "%.*s-%s-", (int)strcspn(t->function.ptr, ":"), t->function.ptr, t->kind->name);
+    if (strncmp(t->id, prefix, len) != 0 || t->id[len] < '1' || t->id[len + strspn(t->id + len, "0123456789")])
+        return LII_ORIGIN_OTHER;
+    return LII_ORIGIN_GUESSED;
 }
 
 static li_status read_row(li_engine *engine, li_slice key, lii_json_value row, li_trigger **out)
@@ -244,27 +226,44 @@ static li_status read_row(li_engine *engine, li_slice key, lii_json_value row, l
     t->declared = (uint32_t)declared;
     lii_json_i64(lii_json_get(row, "stored_ms", LI_Z), &stored);
     t->stored_ms = (uint64_t)stored;
-    t->origin = read_origin(t, lii_json_get(row, "origin", LI_Z));
+    t->origin = read_origin(t, row);
     t->is_restored = 1;
     *out = t;
     return LI_OK;
 }
 
+/* The caller holds `loading`. */
+static li_status read_checked(li_engine *engine, li_slice key, li_slice value, li_trigger **out)
+{
+    li_status status = read_row(engine, key, lii_row_object(value), out);
+
+    if (status != LI_OK)
+        atomic_store(&lii_triggers_bare(engine)->has_unread, 1);
+    return status;
+}
+
 li_status lii_trigger_read(li_engine *engine, li_slice key, li_slice value, li_trigger **out)
 {
-    return lii_json_check(value.ptr, value.len, 130, NULL) == 0 ? read_row(engine, key, lii_json_root(value.ptr, value.len), out) : LI_E_JSON;
+    lii_triggers *r = lii_triggers_bare(engine);
+    li_status status;
+
+    pthread_mutex_lock(&r->loading);
+    r->restorer = pthread_self();
+    atomic_store_explicit(&r->is_restoring, 1, memory_order_release);
+    status = read_checked(engine, key, value, out);
+    atomic_store_explicit(&r->is_restoring, 0, memory_order_release);
+    pthread_mutex_unlock(&r->loading);
+    return status;
 }
 
 static int32_t load_row(void *user, li_slice key, li_slice value)
 {
     loading *l = user;
     li_trigger *t;
-    li_status status = lii_trigger_read(l->engine, key, value, &t);
+    li_status status = read_checked(l->engine, key, value, &t);
 
-    if (status == LI_OK) {
-        lii_marks_restore(&l->marks, t);
+    if (status == LI_OK)
         status = l->take(l->user, t);
-    }
     if (status == LI_E_NOMEM)
         l->status = status;
     else if (status != LI_OK)
@@ -279,11 +278,7 @@ li_status lii_triggers_load(li_engine *engine, li_status (*take)(void *user, li_
 
     if (!lii_store_is_given(engine))
         return LI_OK;
-    lii_buf_init(&l.marks, lii_engine_allocator(engine));
-    status = lii_marks_load(engine, &l.marks); /* first, so that a superseded trigger cannot fire meanwhile */
-    if (status == LI_OK)
-        status = lii_store_each(engine, LII_S(table), load_row, &l);
-    lii_buf_fini(&l.marks);
+    status = lii_store_each(engine, LII_S(table), load_row, &l);
     if (status == LI_OK)
         return l.status;
     lii_engine_journal(engine, LI_STEP_TRIGGER, NULL, "", 0, "stored-triggers-unreadable");

@@ -3,12 +3,12 @@
 
 #include <stdlib.h>
 
+#include "base/log.h"
 #include "trigger/firing.h"
 
 li_status lii_swap_init(lii_swap *swap, lii_triggers *r, size_t n_added)
 {
     *swap = (lii_swap){ .registry = r };
-    lii_buf_init(&swap->marks, r->allocator);
     swap->added = lii_calloc(r->allocator, n_added + 1, sizeof *swap->added);
     if (!swap->added)
         return LI_E_NOMEM;
@@ -41,7 +41,6 @@ void lii_swap_fini(lii_swap *swap)
         swap->removed = t->next_leaving;
         lii_trigger_release(t); /* the registry's reference */
     }
-    lii_buf_fini(&swap->marks);
     lii_free(swap->registry->allocator, swap->added);
 }
 
@@ -55,6 +54,12 @@ void lii_swap_remove(lii_swap *swap, li_trigger *t)
     swap->n_removed++;
 }
 
+void lii_swap_end(lii_swap *swap, li_trigger *t)
+{
+    lii_swap_remove(swap, t);
+    t->is_leaving = LII_ENDED;
+}
+
 void lii_swap_add(lii_swap *swap, li_trigger *t, li_trigger *old, int is_enabled)
 {
     t->is_enabled = 0;
@@ -64,10 +69,6 @@ void lii_swap_add(lii_swap *swap, li_trigger *t, li_trigger *old, int is_enabled
     lii_swap_remove(swap, old);
     old->is_leaving = LII_REPLACED;
     swap->n_replaced++;
-    if (t->declared != old->declared)
-        return;
-    t->call = old->call; /* an update leaves the mark valid */
-    t->is_superseded = old->is_superseded;
 }
 
 li_status lii_swap_link_locked(lii_swap *swap)
@@ -86,21 +87,9 @@ li_status lii_swap_link_locked(lii_swap *swap)
 static li_status reserve_locked(const lii_swap *swap)
 {
     lii_triggers *r = swap->registry;
-    size_t n_marks = lii_marks_count(&swap->marks);
     size_t n_scheduled = 0;
     size_t i;
 
-    if (swap->marks.status != LI_OK || lii_table_reserve(&r->locked.by_call, n_marks) != LI_OK)
-        return LI_E_NOMEM;
-    for (i = 0; i < n_marks; i++) {
-        const li_trigger *t = lii_trigger_find(r, lii_slice(lii_marks_at(&swap->marks, i)->id, LI_Z));
-
-        if (!t || !lii_firing_of(t))
-            continue;
-        n_scheduled++;
-        if (lii_firing_reserve_locked(r, t) != LI_OK)
-            return LI_E_NOMEM;
-    }
     if (lii_list_reserve_locked(r, swap->n_added) != LI_OK)
         return LI_E_NOMEM;
     if (lii_table_reserve(&r->locked.by_id, swap->n_added) != LI_OK)
@@ -172,7 +161,6 @@ static void show_locked(lii_triggers *r, const lii_swap_item *item)
         code->inherit(t, item->old);
     start_schedule_locked(r, item);
     lii_table_put(&r->locked.by_id, t->id, strlen(t->id), t, NULL);
-    lii_trigger_count_locked(r, t);
     t->is_enabled = item->is_enabled;
     t->is_listed = 1;
     if (t->sequence > r->locked.sequence)
@@ -238,7 +226,20 @@ void lii_swap_commit(lii_swap *swap)
     for (t = swap->removed; t; t = t->next_leaving)
         hide_locked(r, t);
     update_list_locked(swap);
-    lii_marks_apply_locked(r, &swap->marks);
     pthread_mutex_unlock(&r->locked.lock);
     swap->is_committed = 1;
+}
+
+li_status lii_swap_apply(lii_swap *swap, const char *why, li_error *err)
+{
+    li_status status = lii_swap_prepare(swap) == LI_OK ? lii_swap_store(swap, err) : lii_no_memory(err, "a trigger");
+
+    if (status != LI_OK)
+        return status;
+    lii_swap_commit(swap);
+    for (const li_trigger *t = swap->removed; t; t = t->next_leaving)
+        if (t->is_leaving == LII_ENDED)
+            lii_log(lii_engine_logger(t->engine), LI_LOG_WARN, "%s: removed the trigger %s of %s, %s",
+                    lii_trigger_label(t), t->id, t->source_arn, why);
+    return LI_OK;
 }

@@ -1,14 +1,15 @@
 /* swap.h - replaces a set of triggers with another in one step, so that each source event meets either all of the old
  * ones or all of the new ones. deploy.c does this for a template, follow.c for the changes of another engine,
- * replace.c for the notifications of a bucket, declare.c for a put or a prune, and trigger.c for one update.
+ * replace.c for the notifications of a bucket, declare.c for a put, reconcile.c for declarations that end or return, and
+ * trigger.c for one update.
  *
  * The caller holds the registry's `changing` from lii_swap_init to lii_swap_fini. */
 #ifndef LII_TRIGGER_SWAP_H
 #define LII_TRIGGER_SWAP_H
 
-#include "trigger/mark.h"
+#include "trigger/trigger.h"
 
-enum { LII_REMOVED = 1, LII_REPLACED = 2 }; /* li_trigger.is_leaving */
+enum { LII_REMOVED = 1, LII_REPLACED, LII_ENDED }; /* li_trigger.is_leaving */
 
 typedef struct lii_swap_item {
     li_trigger *trigger;
@@ -24,7 +25,6 @@ typedef struct lii_swap {
     size_t n_removed;
     size_t n_replaced; /* they count as added and as removed */
     size_t n_linked;   /* so many of `added` are in the chains of their sources */
-    lii_buf marks;     /* of listed or added triggers; the caller adds them before lii_swap_prepare */
     int is_committed;
 } lii_swap;
 
@@ -35,6 +35,8 @@ void lii_swap_fini(lii_swap *swap);
 
 /* Mark a listed trigger as is_leaving. Doing so twice changes nothing. */
 void lii_swap_remove(lii_swap *swap, li_trigger *trigger);
+/* The same, but its row is stored as ended, so that it can return. */
+void lii_swap_end(lii_swap *swap, li_trigger *trigger);
 /* Takes trigger, which has its sequence number. old is removed as well. */
 void lii_swap_add(lii_swap *swap, li_trigger *trigger, li_trigger *old, int is_enabled);
 
@@ -47,16 +49,12 @@ li_status lii_swap_prepare(lii_swap *swap);
 li_status lii_swap_store(const lii_swap *swap, li_error *err);
 /* Make the change visible. It cannot fail after lii_swap_prepare. */
 void lii_swap_commit(lii_swap *swap);
+/* All of the last three steps, and a log line for each ended trigger, which ends with why. */
+li_status lii_swap_apply(lii_swap *swap, const char *why, li_error *err);
 
-/* ---- supersede.c */
-/* Marks t as the current version of the group's next call, and sets the timer that supersedes the others.
- * Errors: LI_E_NOMEM. */
-li_status lii_supersede_locked(lii_swap *swap, const li_trigger *t, const lii_trigger_group *group);
-
-/* ---- rollout.c */
-/* Adjusts a prepared swap of other processes' changes. rows has each ID's li_store_change. Errors: LI_E_NOMEM. */
-li_status lii_rollout_follow(lii_swap *swap, const lii_table *rows);
-/* Stores the displaced triggers again whose rivals this committed swap has removed. */
-li_status lii_rollout_restore(const lii_swap *swap, li_error *err);
+/* ---- wiring.c */
+/* Ends the triggers that are in the way of t, as far as may_end allows, and no more than necessary. */
+void lii_swap_displace_locked(lii_swap *swap, const li_trigger *t, int (*may_end)(const void *user, const li_trigger *other),
+                              const void *user);
 
 #endif

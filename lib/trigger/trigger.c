@@ -121,7 +121,6 @@ void lii_trigger_copy_life(li_trigger *t, const li_trigger *old)
 {
     t->sequence = old->sequence;
     t->created_ms = old->created_ms;
-    t->is_successor |= old->is_successor;
     atomic_store(&t->deliveries, atomic_load(&old->deliveries));
     atomic_store(&t->failures, atomic_load(&old->failures));
     atomic_store(&t->last_ms, atomic_load(&old->last_ms));
@@ -144,13 +143,10 @@ static li_status replace(lii_triggers *r, li_trigger *t, li_trigger *old, int is
     if (status == LI_OK) {
         atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
         lii_swap_add(&swap, t, old, is_enabled);
-        status = lii_swap_prepare(&swap);
     }
-    status = status == LI_OK ? lii_swap_store(&swap, err) : no_memory(err);
-    if (status == LI_OK) {
-        lii_swap_commit(&swap);
+    status = status == LI_OK ? lii_swap_apply(&swap, "", err) : no_memory(err);
+    if (status == LI_OK)
         lii_trigger_release(t);
-    }
     lii_swap_fini(&swap);
     return status;
 }
@@ -194,12 +190,50 @@ int lii_trigger_is_as(const li_trigger *t, const lii_trigger_kind *kind, const l
     return lii_slice_equal(t->function, s->function) && lii_slice_equal(t->options, s->options);
 }
 
+/* Returns a trigger with a reference for the caller. */
+static li_status add_unless_stored(lii_triggers *r, const lii_trigger_kind *kind, const li_trigger_spec *s, int is_at_start, li_trigger **t,
+                                   li_error *err)
+{
+    li_status status = LI_OK;
+
+    pthread_mutex_lock(&r->changing);
+    *t = is_at_start ? lii_trigger_find_added(r, kind, s) : NULL;
+    if (*t) {
+        (*t)->is_restored = 0;
+        atomic_fetch_add_explicit(&(*t)->refs, 1, memory_order_relaxed);
+    } else {
+        status = have(r, NULL, kind, s, lii_trigger_declared(kind, s), t, err);
+    }
+    pthread_mutex_unlock(&r->changing);
+    return status;
+}
+
+/* A call without an ID, while the program starts, finds the trigger that the same call of an earlier start has added. The settings lock
+ * makes processes that start together add one. */
+static li_status add_trigger(li_engine *engine, const lii_trigger_kind *kind, const li_trigger_spec *s, li_trigger **t, li_error *err)
+{
+    char function[LII_FUNCTION_MAX + 1];
+    lii_triggers *r = lii_triggers_get(engine);
+    li_status status = r ? LI_OK : no_memory(err);
+    int is_at_start;
+
+    snprintf(function, sizeof function, "%.*s", (int)s->function.len, s->function.len > 0 ? s->function.ptr : "");
+    is_at_start = !s->id.ptr && (lii_engine_closings(engine) == 0 || lii_function_is_open(engine, function));
+    if (status == LI_OK && is_at_start)
+        status = lii_settings_hold(engine, err);
+    if (status != LI_OK)
+        return status;
+    status = add_unless_stored(r, kind, s, is_at_start, t, err);
+    if (is_at_start)
+        li_settings_unlock(engine);
+    return status;
+}
+
 li_status li_trigger_add(li_engine *engine, const li_trigger_spec *spec, li_trigger **trigger, li_error *err)
 {
     const lii_trigger_kind *kind = NULL;
     li_trigger *t = NULL;
     li_trigger_spec s;
-    lii_triggers *r;
     lii_buf room;
     li_status status;
 
@@ -207,14 +241,7 @@ li_status li_trigger_add(li_engine *engine, const li_trigger_spec *spec, li_trig
     status = lii_trigger_spec_read_new(engine, spec, LI_TRIGGER_BY_FORM, &s, &kind, &room, err);
     if (status != LI_OK)
         return status;
-    r = lii_triggers_get(engine);
-    if (r) {
-        pthread_mutex_lock(&r->changing);
-        status = have(r, NULL, kind, &s, lii_trigger_declared(kind, &s), &t, err);
-        pthread_mutex_unlock(&r->changing);
-    } else {
-        status = no_memory(err);
-    }
+    status = add_trigger(engine, kind, &s, &t, err);
     lii_buf_fini(&room);
     if (status != LI_OK)
         return status;
@@ -284,7 +311,7 @@ li_status li_trigger_remove(li_engine *engine, const char *id, size_t id_len, li
         pthread_mutex_lock(&r->locked.lock);
         lii_trigger_unlink_locked(r, t->id, strlen(t->id));
         pthread_mutex_unlock(&r->locked.lock);
-        lii_trigger_undeclare(r, lii_slice(t->id, LI_Z));
+        lii_program_withdraw(engine, lii_trigger_wiring(t).name);
         lii_trigger_release(t);          /* the registry's */
     }
     pthread_mutex_unlock(&r->changing);

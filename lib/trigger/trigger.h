@@ -36,38 +36,27 @@
 #include "iam/evaluate.h"
 #include "json/scan.h"
 #include "json/write.h"
+#include "program/program.h"
 #include "trigger/kind.h"
 
 typedef struct lii_triggers lii_triggers;
 
 /* ---- a stored trigger */
 
-enum { LII_AT_SOURCE = 1, LII_AT_PLACE = 2, LII_AT_CONTENT = 3, LII_AT_CALL = 4 };
+enum { LII_AT_SOURCE = 1, LII_AT_PLACE = 2, LII_AT_CONTENT = 3 };
 typedef struct lii_trigger_chain {
     li_trigger *next, *prev;
 } lii_trigger_chain;
 
-/* Which call has stored a trigger (declare.c). */
+/* Which call has stored a trigger. The last three are declarations. */
 typedef enum lii_origin {
-    LII_ORIGIN_OTHER,    /* a long call, a template or an operator */
+    LII_ORIGIN_OTHER,    /* it is kept */
+    LII_ORIGIN_NAMED,    /* a put with LI_TRIGGER_DECLARED in release 0.8 or 0.9; it is kept until a prune */
+    LII_ORIGIN_GUESSED,  /* the row has no origin, but its ID is one that li_function_on gives; it is kept */
+    LII_ORIGIN_DECLARED, /* a put with LI_TRIGGER_DECLARED */
     LII_ORIGIN_NUMBERED, /* li_function_on */
-    LII_ORIGIN_NAMED,    /* li_trigger_put with LI_TRIGGER_DECLARED */
-    LII_ORIGIN_GUESSED   /* the row has no origin, but its ID is one that li_function_on gives */
+    LII_ORIGIN_INFERRED  /* it was guessed, and this process has made an `on` call for its function and kind */
 } lii_origin;
-
-/* The triggers whose IDs are FUNCTION-KIND-N for one function and kind. It lives as long as the registry. */
-typedef struct lii_trigger_group {
-    int is_declared; /* registry lock; this run has declared one of them */
-    uint64_t n_calls;  /* changing; this run's declarations */
-    uint64_t unbroken; /* registry lock; each N from 1 to this one has been seen */
-    char prefix[];
-} lii_trigger_group;
-
-/* One li_function_on call of a program. Its bytes are the key of by_call. */
-typedef struct lii_trigger_call {
-    uint64_t group;    /* the group's address */
-    uint64_t position; /* among the calls for that group, from 1 */
-} lii_trigger_call;
 
 struct li_trigger {
     atomic_uint refs;            /* one of the registry, one of each delivery under way */
@@ -80,21 +69,11 @@ struct li_trigger {
     int32_t is_restored;         /* changing; read from the store, and not put or updated since */
     int32_t is_direct;           /* kind->code->direct handles its events, and function may be empty */
     int32_t is_leaving;          /* changing; a swap (swap.h) is about to remove it */
-    int32_t is_late;             /* changing; this run has put it after its start, and its next prune makes that a declaration */
     int32_t is_lost;             /* changing; the store has lost its row, which is to be written again (follow.c) */
-    lii_origin origin;           /* this and the next five change under both `changing` and the registry lock */
-    int32_t is_declared;         /* a short call of this run, or a put with LI_TRIGGER_DECLARED, has set its ID */
-    int32_t is_superseded;       /* its mark says that another version of its call is the current one (mark.h) */
-    int32_t is_successor;        /* another version of the program has declared it while this one runs (rollout.c, mark.c) */
-    int32_t is_displaced;        /* another process's declaration has removed its row, but it still fires here */
-    int32_t is_shadowed;         /* it conflicts with a displaced one */
-    int32_t has_ignored;         /* registry lock; it was dormant at an event, and the log says so */
-    int32_t is_parked;           /* registry lock; its schedule came due while it was dormant, and has left the heap */
-    lii_trigger_group *group;    /* NULL: its ID has another form */
-    uint64_t number;             /* with a group: the N of its ID */
-    lii_trigger_chain alike;     /* registry lock; with a group: those with the same checksum `declared` */
-    lii_trigger_call call;       /* registry lock; with a group: the last call that has declared it, in any process */
-    lii_trigger_chain versions;  /* registry lock; with a group: those with the same call */
+    int32_t is_parked;           /* registry lock; its schedule came due in a process that does not run it, and has left the heap */
+    lii_origin origin;           /* changes under both `changing` and the registry lock */
+    lii_trigger_chain alike;     /* registry lock; those with the same checksum `declared` */
+    lii_program *program;        /* set when it is linked */
     li_engine *engine;
     const lii_trigger_kind *kind;
     li_trigger *next_leaving;    /* changing; in the list of that swap */
@@ -102,7 +81,7 @@ struct li_trigger {
     const char *journal_name;    /* NAME or NAME:QUALIFIER; lives as long as the registry's engine */
     uint64_t sequence;           /* of creation */
     uint64_t created_ms;
-    uint64_t stored_ms;          /* of a schedule from the store: when its row was written; 0: not known */
+    uint64_t stored_ms;          /* changing; earlier times of its schedule were not missed; 0: not known */
     atomic_ullong deliveries;
     atomic_ullong failures;
     atomic_llong n_waiting;      /* its events that wait in memory for a retry */
@@ -123,29 +102,17 @@ struct li_trigger {
     char texts[];
 };
 
-/* Of the rows without an origin, which release 0.7 has stored, only those numbered from 1 without a gap are of short calls. */
-static inline int lii_trigger_is_numbered(const li_trigger *t)
+static inline int lii_trigger_is_declaration(const li_trigger *t)
 {
-    if (t->group && t->origin == LII_ORIGIN_GUESSED)
-        return t->number <= t->group->unbroken;
-    return t->group && t->origin == LII_ORIGIN_NUMBERED;
+    return t->origin >= LII_ORIGIN_DECLARED;
 }
 
-/* A dormant trigger does not fire in this process, which has not declared it. It is superseded, or conflicts with a declared one, or
- * this run has found it in the store and has declared only others of its group. */
-static inline int lii_trigger_is_dormant(const li_trigger *t)
-{
-    if (!lii_trigger_is_numbered(t) || t->is_declared)
-        return 0;
-    if (t->is_superseded || t->is_shadowed)
-        return 1;
-    return t->group->is_declared && !t->is_successor;
-}
+int lii_trigger_is_outdated(const li_trigger *t); /* see lii_program_skips */
 
-/* The caller holds the registry lock. */
+/* Whether it gets source events. The caller holds the registry lock. */
 static inline int lii_trigger_fires(const li_trigger *t)
 {
-    return t->is_enabled && !lii_trigger_is_dormant(t);
+    return t->is_enabled && !(atomic_load(&t->program->has_outdated) && lii_trigger_is_outdated(t));
 }
 
 /* What log lines about the trigger begin with. */
@@ -170,11 +137,7 @@ struct lii_triggers {
         lii_table by_place;      /* the first at each place, of any kind */
         lii_table place_records; /* by place: one allocation that a kind has derived from the triggers there; freed when they change */
         lii_table by_content;    /* the first of each chain `alike` */
-        lii_table by_call;       /* the first of each chain `versions` */
-        lii_table groups;        /* by FUNCTION-KIND */
-        lii_table declared_ids;  /* of this run's short calls. Each value is the allocated key */
-        lii_table aliases;       /* by FUNCTION-KIND-N, where this run's Nth call has a trigger with another ID (declare.c) */
-        lii_intern contested;    /* the sources at which another process has removed a trigger that this run has declared */
+        lii_table calls;         /* this process's `on` calls, by FUNCTION-KIND and by FUNCTION-KIND-N (declare.c) */
         lii_intern names;
         li_trigger **list;       /* in order of creation */
         size_t count;
@@ -193,8 +156,8 @@ struct lii_triggers {
     atomic_llong n_waiting;      /* the length of locked.waiting */
     const li_allocator *allocator;
     lii_timer timer;             /* of the earliest schedule */
-    lii_timer superseding;       /* runs lii_supersede_run */
-    atomic_int has_open_edit;    /* a call has created or revived a trigger, and its old version is not superseded yet */
+    lii_program *program;
+    atomic_int has_unread;       /* the store has a row that it cannot read, such as one of a kind that it lacks */
     li_zones *zones;             /* the engine's options', or own_zones */
     li_zones *own_zones;         /* NULL when the options have some */
     pthread_mutex_t changing;    /* one change at a time, its write to the store included */
@@ -297,8 +260,6 @@ size_t lii_trigger_place_locked(const lii_triggers *r, const li_trigger *t); /* 
 /* Triggers of one source ARN are linked, and those at one place, in no order. LI_E_NOMEM: it is not among them. */
 li_status lii_source_link_locked(lii_triggers *r, li_trigger *t);
 void lii_source_unlink_locked(lii_triggers *r, li_trigger *t);
-/* Changes the call of a linked trigger that has a group. The caller has reserved a place in by_call. */
-void lii_trigger_move_call_locked(lii_triggers *r, li_trigger *t, uint64_t position);
 
 li_status lii_triggers_open(li_engine *engine, lii_triggers **r, li_error *err);  /* for a call from outside */
 li_trigger *lii_trigger_retain(lii_triggers *r, li_slice id);                      /* NULL: there is none */
@@ -320,26 +281,19 @@ int lii_trigger_is_as(const li_trigger *t, const lii_trigger_kind *kind, const l
 void lii_trigger_lint(li_trigger *t);                                /* warns about what may go wrong with it */
 
 /* ---- declare.c */
-size_t lii_trigger_group_len(const li_trigger *t);                   /* of FUNCTION-KIND in its ID; 0: the ID has another form */
-li_status lii_trigger_join_locked(lii_triggers *r, li_trigger *t);   /* sets group, call and is_declared */
-void lii_trigger_count_locked(lii_triggers *r, const li_trigger *t); /* updates its group, once it is in by_id */
-int lii_triggers_conflict(const li_trigger *t, const li_trigger *other); /* of one source: they cannot both be stored */
 li_trigger *lii_trigger_retain_named(lii_triggers *r, li_slice id);  /* lii_trigger_retain for an ID from the program */
-int lii_trigger_accepts_locked(li_trigger *t);                       /* lii_trigger_fires for a matching event; a dormant one warns once */
-int lii_trigger_is_doubled_locked(const lii_triggers *r, const li_trigger *t); /* an old schedule fires beside the declared one */
-void lii_trigger_undeclare(lii_triggers *r, li_slice id);            /* under `changing` */
+/* The trigger of an earlier start that equals this call of li_trigger_add, or NULL. The caller holds `changing`. */
+li_trigger *lii_trigger_find_added(lii_triggers *r, const lii_trigger_kind *kind, const li_trigger_spec *spec);
 
-/* ---- supersede.c */
-void lii_supersede_run(lii_timer *timer); /* stores the marks that this run's calls have left for later */
-void lii_supersede_before_free(li_engine *engine); /* does that after an edit, if the timer has not */
-
-/* ---- rollout.c */
-/* Of the n triggers that match one event, releases those that would repeat a declared one of their group. Returns how many remain. */
-size_t lii_rollout_prefer_own_locked(li_trigger **list, size_t n);
+/* ---- wiring.c */
+uint64_t lii_trigger_row_name(const char *id, lii_json_value row);
+lii_wiring lii_trigger_wiring(const li_trigger *t);
+uint32_t lii_trigger_content(const li_trigger *t);                   /* the checksum of its declaration */
+int lii_trigger_is_own(const li_trigger *t);                         /* this process has declared it */
+int lii_schedule_runs_here(const li_trigger *t);
 
 /* ---- follow.c */
 li_status lii_triggers_follow(void *engine, const li_store_change *changes, size_t n);   /* for lib/open.c */
-li_status lii_marks_follow(void *engine, const li_store_change *changes, size_t n);      /* likewise */
 li_status lii_triggers_store_lost(li_engine *engine, li_error *err);                     /* likewise */
 
 /* ---- spec.c */
@@ -359,15 +313,26 @@ li_status lii_triggers_put(li_engine *engine, const lii_trigger_kind *kind, cons
 
 /* ---- store.c */
 /* The trigger's row, or its removal. Nothing happens without a store that somebody gave. Not under the registry's lock. */
-li_status lii_trigger_store(const li_trigger *t, int is_enabled, li_error *err);
+#define LII_TRIGGER_TABLE "trigger"
+li_status lii_trigger_store(li_trigger *t, int is_enabled, li_error *err);
 li_status lii_trigger_store_with(const li_trigger *t, int is_enabled, const li_store_change *more, li_error *err);   /* NULL: none */
-li_status lii_trigger_store_origin(const li_trigger *t, lii_origin origin, li_error *err);   /* and changes nothing else */
+void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origin, lii_buf *row);
+lii_origin lii_trigger_row_origin(lii_json_value row);               /* never a guess */
 li_status lii_trigger_unstore(const li_trigger *t, li_error *err);
 /* Call take for each stored row, in no order; it owns the trigger then, whose sequence and times are as they were.
  * LI_E_NOMEM: not all of them were made or taken. */
 li_status lii_triggers_load(li_engine *engine, li_status (*take)(void *user, li_trigger *t), void *user);
-/* The trigger of one row. The caller holds `loading`. */
+/* The trigger of one row. The caller holds `changing`. */
 li_status lii_trigger_read(li_engine *engine, li_slice key, li_slice value, li_trigger **out);
+
+/* ---- ended.c: the rows of triggers whose declarations have ended */
+void lii_trigger_end_row(lii_rows *rows, li_slice id, li_slice row);
+void lii_trigger_remove_ended(lii_rows *rows, li_slice id);
+/* The caller holds `changing`. *out stays NULL if there is no such row, or if it is damaged. */
+li_status lii_trigger_read_ended(li_engine *engine, li_slice id, li_trigger **out, li_error *err);
+/* Gets the ID of the last `on` call that has ended with this checksum, if there is one. It may have returned since. */
+li_status lii_trigger_find_ended(li_engine *engine, uint32_t declared, char id[104], li_error *err);
+li_status lii_triggers_delete_ended(lii_triggers *r, const lii_review *review); /* those that are 30 days old */
 
 /* ---- options.c */
 /* A trigger with its options read and its kind's state; not in the registry. */

@@ -19,11 +19,6 @@ static li_status add_to_template(li_engine *engine, const char *name, const li_f
     return status;
 }
 
-static void keep_attributes(void *attributes, const char *json, size_t len)
-{
-    lii_buf_add(attributes, json, len);
-}
-
 /* li_invoke knows no logical IDs, and programs invoke the name that they have registered. The handler therefore also
  * gets a function of that name, with the timeout, the memory and the variables of the template's. */
 static li_status add_with_twin(li_engine *engine, const char *declared, const char *name, li_function_spec *spec,
@@ -38,7 +33,7 @@ static li_status add_with_twin(li_engine *engine, const char *declared, const ch
     if (status == LI_OK)
         status = li_function_describe(engine, declared, LI_Z, NULL, 0, &info, err);
     if (status == LI_OK)
-        status = li_function_get_attributes(engine, declared, LI_Z, NULL, 0, keep_attributes, &attributes, err);
+        status = li_function_get_attributes(engine, declared, LI_Z, NULL, 0, lii_keep_attributes, &attributes, err);
     if (attributes.status != LI_OK)
         status = lii_no_memory(err, "a function");
     spec->timeout_ms = info.timeout_ms;
@@ -157,10 +152,11 @@ li_status li_function_set_variable(li_engine *engine, const char *function, cons
 
     if (status == LI_OK)
         status = li_resource_find(engine, LI_RESOURCE_FUNCTION, function, &found, err);
-    if (status != LI_OK)
-        return status;
-    option.text = lii_slice(value, LI_Z);
-    return lii_options_declare(engine, &option, 1, NULL, err);
+    if (status == LI_OK) {
+        option.text = lii_slice(value, LI_Z);
+        status = lii_options_declare(engine, &option, 1, NULL, err);
+    }
+    return lii_function_note_wiring(engine, function, status);
 }
 
 /* ---- other settings */
@@ -256,7 +252,7 @@ li_status li_function_set_option(li_engine *engine, const char *function, int32_
         status = lii_options_declare(engine, &option, 1, NULL, err);
     if (status == LI_OK)
         lii_advise_on_option(engine, &option);
-    return status;
+    return lii_function_note_wiring(engine, function, status);
 }
 
 li_status li_function_configure(li_engine *engine, const char *function, const li_event_config *config, li_error *err)
@@ -294,5 +290,5 @@ li_status li_function_configure(li_engine *engine, const char *function, const l
         status = lii_options_declare(engine, options, n, &c, err);
     if (status == LI_OK)
         lii_advise_on_config(engine, found.name, options, n);
-    return status;
+    return lii_function_note_wiring(engine, function, status);
 }

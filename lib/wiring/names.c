@@ -1,5 +1,5 @@
 /* names.c - an engine's table of the names that its templates give to resources. lib/template and the test kit fill it,
- * and resource.c reads it. The same table counts declared settings, and a test's runs. Nothing here is stored. */
+ * and resource.c reads it. The same table counts a test's runs. Nothing here is stored. */
 #include <pthread.h>
 
 #include "base/table.h"

@@ -1,7 +1,6 @@
-/* option.c - reads, writes and resets one setting of a function through the long calls, so that origin.c can treat all
+/* option.c - reads, writes and resets one setting of a function through the long calls, so that its callers can treat all
  * settings alike. */
 #include "base/crc.h"
-#include "base/log.h"
 #include "json/scan.h"
 #include "json/write.h"
 #include "wiring/wiring.h"
@@ -100,42 +99,52 @@ static li_status read_variable_option(li_engine *engine, const lii_option *optio
     return status;
 }
 
-static li_status write_variable_option(li_engine *engine, const lii_option *option, li_error *err)
+li_status lii_option_put_variable(li_engine *engine, lii_option option, lii_buf *attributes)
 {
-    variable_access access = { .option = option };
-    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+    variable_access registered = { .option = &option };
+    variable_access changed = { .option = &option };
+    lii_baseline baseline;
+    lii_buf registration;
     li_status status;
 
-    lii_buf_init(&access.out, lii_engine_allocator(engine));
-    status = li_function_get_attributes(engine, option->function, LI_Z, NULL, 0, change_attributes, &access, err);
-    if (access.out.status != LI_OK)
-        status = lii_no_memory(err, "an environment variable");
-    spec.name = li_z(option->function);
-    spec.attributes = lii_piece(access.out.data, access.out.len);
-    if (status == LI_OK)
-        status = li_function_update(engine, &spec, LI_FUNCTION_SET_ATTRIBUTES, err);
-    lii_buf_fini(&access.out);
+    lii_buf_init(&registration, lii_engine_allocator(engine));
+    lii_buf_init(&registered.out, lii_engine_allocator(engine));
+    lii_buf_init(&changed.out, lii_engine_allocator(engine));
+    if (!option.text.ptr)
+        lii_baseline_get(engine, option.function, &baseline, &registration);
+    if (registration.len > 0) {
+        find_variable(&registered, registration.data, registration.len);
+        option.text = registered.value;
+    }
+    if (attributes->status == LI_OK)
+        change_attributes(&changed, attributes->data, attributes->len);
+    status = attributes->status || registration.status || registered.out.status || changed.out.status ? LI_E_NOMEM : LI_OK;
+    lii_buf_fini(attributes);
+    *attributes = changed.out;
+    lii_buf_fini(&registered.out);
+    lii_buf_fini(&registration);
     return status;
 }
 
-static li_status reset_variable_option(li_engine *engine, lii_option option, li_error *err)
+void lii_keep_attributes(void *attributes, const char *json, size_t len)
 {
-    variable_access access = { .option = &option };
-    lii_baseline baseline;
+    lii_buf_add(attributes, json, len);
+}
+
+static li_status write_variable_option(li_engine *engine, const lii_option *option, li_error *err)
+{
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     lii_buf attributes;
     li_status status;
 
     lii_buf_init(&attributes, lii_engine_allocator(engine));
-    lii_buf_init(&access.out, lii_engine_allocator(engine));
-    lii_baseline_get(engine, option.function, &baseline, &attributes);
-    if (attributes.len > 0)
-        find_variable(&access, attributes.data, attributes.len);
-    option.text = access.value;
-    if (attributes.status == LI_OK && access.out.status == LI_OK)
-        status = lii_option_write(engine, &option, err);
-    else
+    status = li_function_get_attributes(engine, option->function, LI_Z, NULL, 0, lii_keep_attributes, &attributes, err);
+    if (status == LI_OK && lii_option_put_variable(engine, *option, &attributes) != LI_OK)
         status = lii_no_memory(err, "an environment variable");
-    lii_buf_fini(&access.out);
+    spec.name = li_z(option->function);
+    spec.attributes = lii_piece(attributes.data, attributes.len);
+    if (status == LI_OK)
+        status = li_function_update(engine, &spec, LI_FUNCTION_SET_ATTRIBUTES, err);
     lii_buf_fini(&attributes);
     return status;
 }
@@ -254,11 +263,11 @@ li_status lii_option_write(li_engine *engine, const lii_option *option, li_error
 
 li_status lii_option_reset(li_engine *engine, const lii_option *option, li_error *err)
 {
-    lii_option initial = { .function = option->function, .which = option->which };
+    lii_option initial = { .function = option->function, .which = option->which, .variable = option->variable };
     lii_baseline baseline;
 
     if (option->which == LII_OPTION_VARIABLE)
-        return reset_variable_option(engine, *option, err);
+        return lii_option_write(engine, &initial, err);
     if (is_of_event_config(option->which))
         return lii_event_config_reset(engine, option->function, option->which, err);
     lii_baseline_get(engine, option->function, &baseline, NULL);
@@ -271,13 +280,4 @@ li_status lii_option_reset(li_engine *engine, const lii_option *option, li_error
     else
         initial.text = lii_slice(baseline.dead_letter, LI_Z);
     return lii_option_write(engine, &initial, err);
-}
-
-void lii_option_log_reset(li_engine *engine, const lii_option *option)
-{
-    int is_variable = option->which == LII_OPTION_VARIABLE;
-    const char *name = is_variable ? option->variable : lii_option_names[option->which];
-
-    lii_log(lii_engine_logger(engine), LI_LOG_WARN, "%s: removed the %s %s, which the program no longer declares",
-            option->function, is_variable ? "environment variable" : "setting", name);
 }

@@ -42,7 +42,7 @@ static li_status declare_mapping(li_engine *engine, const li_mapping_spec *spec,
     status = lii_mapping_declare(engine, spec, err);
     timeout.number = info.timeout_ms;
     if (status == LI_OK)
-        lii_option_log_reset(engine, &timeout);
+        lii_option_note_end(engine, &timeout, NULL);
     else
         lii_option_write(engine, &timeout, NULL);
     return status;
@@ -89,11 +89,11 @@ static li_status map_source(li_engine *engine, const char *function, int32_t typ
 li_status li_function_on_queue(li_engine *engine, const char *function, const char *source, const li_mapping_spec *spec,
                                li_error *err)
 {
-    return map_source(engine, function, LI_RESOURCE_QUEUE, source, spec, err);
+    return lii_function_note_wiring(engine, function, map_source(engine, function, LI_RESOURCE_QUEUE, source, spec, err));
 }
 
 li_status li_function_on_stream(li_engine *engine, const char *function, const char *source,
                                 const li_mapping_spec *spec, li_error *err)
 {
-    return map_source(engine, function, LI_RESOURCE_STREAM, source, spec, err);
+    return lii_function_note_wiring(engine, function, map_source(engine, function, LI_RESOURCE_STREAM, source, spec, err));
 }

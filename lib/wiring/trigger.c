@@ -18,7 +18,9 @@ static li_status put_trigger(li_engine *engine, const char *function, const char
     spec.options = li_z(options);
     if (status == LI_OK)
         status = li_services_add(engine, err);
-    return status == LI_OK ? lii_trigger_declare(engine, &spec, err) : status;
+    if (status == LI_OK)
+        status = lii_trigger_declare(engine, &spec, err);
+    return lii_function_note_wiring(engine, function, status);
 }
 
 /* Frees the options. */
@@ -29,7 +31,7 @@ static li_status put_written(li_engine *engine, const char *function, const char
     if (lii_buf_add_byte(options, '\0') == LI_OK)
         status = put_trigger(engine, function, kind, options->data, err);
     else
-        status = lii_no_memory(err, "a trigger");
+        status = lii_function_note_wiring(engine, function, lii_no_memory(err, "a trigger"));
     lii_buf_fini(options);
     return status;
 }
@@ -62,7 +64,7 @@ li_status li_function_on(li_engine *engine, const char *function, const char *ki
     lii_buf completed;
 
     if (!engine || !kind || !options)
-        return lii_is_null(err, "engine, kind or options");
+        return lii_function_note_wiring(engine, function, lii_is_null(err, "engine, kind or options"));
     if (strcmp(kind, "s3") != 0 || lii_json_check(options, strlen(options), LII_JSON_DEPTH, NULL) != 0)
         return put_trigger(engine, function, kind, options, err);
     object = lii_json_root(options, strlen(options));
@@ -81,7 +83,7 @@ static li_status put_with_text(li_engine *engine, const char *function, const ch
     lii_buf options;
 
     if (!engine || !value)
-        return lii_is_null(err, "an argument");
+        return lii_function_note_wiring(engine, function, lii_is_null(err, "an argument"));
     lii_buf_init(&options, lii_engine_allocator(engine));
     lii_buf_addf(&options, "{%s\"", members);
     lii_json_escape(&options, value, strlen(value));
@@ -101,7 +103,9 @@ li_status li_function_on_topic(li_engine *engine, const char *function, const ch
     li_resource found = LI_RESOURCE_INIT;
     li_status status = li_resource_find(engine, LI_RESOURCE_TOPIC, topic, &found, err);
 
-    return status == LI_OK ? put_with_text(engine, function, "sns", "\"topic\":", found.arn, err) : status;
+    if (status != LI_OK)
+        return lii_function_note_wiring(engine, function, status);
+    return put_with_text(engine, function, "sns", "\"topic\":", found.arn, err);
 }
 
 li_status li_function_on_schedule(li_engine *engine, const char *function, const char *expression, li_error *err)

@@ -1,11 +1,12 @@
 /* wiring.h - what the files behind lambdainvoke/wiring.h share with each other and with the test kit.
  *
- *   names.c      remembers the logical IDs of templates, and which settings this run has declared
+ *   names.c      remembers the logical IDs of templates
  *   resource.c   finds a resource by any of its names, or lists the names that exist
  *   option.c     reads, writes and resets one setting of a function
- *   origin.c     stores which settings short calls have made
+ *   claim.h      stores which settings are declared, for setting.c, settle.c and own.c
+ *   reserve.c    lifts undeclared limits that are in the way of a new one
  *   advice.c     warns of a setting that does not have the effect that it seems to have
- *   prune.c      has li_engine_prune
+ *   reconcile.c  makes the stored wiring follow the programs that run, and has li_engine_prune
  *   function.c, queue.c, source.c and trigger.c have the calls. A static program links only those that it uses */
 #ifndef LII_WIRING_WIRING_H
 #define LII_WIRING_WIRING_H
@@ -16,7 +17,7 @@
 #include "base/options.h"
 #include "base/private.h"
 #include "base/slice.h"
-#include "engine/extend.h"
+#include "program/program.h"
 
 enum { LII_RESOURCE_NAME_SIZE = sizeof((li_resource *)NULL)->name };
 
@@ -26,11 +27,9 @@ int lii_names_translate(li_engine *engine, int32_t type, const char *alias, char
 void lii_names_each(li_engine *engine, int32_t type, void (*each)(void *user, const char *alias), void *user);
 /* Adds to the counter of this key, which begins at 0. Returns the sum, or 0 if memory runs out. */
 enum {
-    LII_COUNT_DECLARATIONS = 8, /* by the keys of origin.c */
-    LII_COUNT_LATE_VALUES,      /* likewise: the checksum of a value that was set in LII_STAGE_RUNNING */
-    LII_COUNT_RUNS,             /* of a test, by function */
-    LII_COUNT_SLOW_RUNS,        /* likewise */
-    LII_COUNT_NOTES             /* by the keys of advice.c */
+    LII_COUNT_RUNS = 8,  /* of a test, by function */
+    LII_COUNT_SLOW_RUNS, /* likewise */
+    LII_COUNT_NOTES      /* by the keys of advice.c */
 };
 int64_t lii_names_count(li_engine *engine, int32_t counter, const char *key, int64_t n);
 
@@ -54,16 +53,28 @@ li_status lii_option_write(li_engine *engine, const lii_option *option, li_error
 li_status lii_event_config_merge(li_engine *engine, const char *function, const li_event_config *config, li_error *err);
 li_status lii_option_reset(li_engine *engine, const lii_option *option,
                            li_error *err); /* to the registration's value */
-void lii_option_log_reset(li_engine *engine, const lii_option *option);
+void lii_keep_attributes(void *buf, const char *json, size_t len); /* for li_function_get_attributes */
+/* Changes one variable in a function's attributes. An option without a text gets the registration's value. */
+li_status lii_option_put_variable(li_engine *engine, lii_option option, lii_buf *attributes);
 
-/* ---- origin.c */
-/* Writes one option, or else puts config, whose members are the n options. It stores their origin too, unless the
- * call comes at run time. */
+/* ---- setting.c, settle.c and own.c */
+/* Writes one option, or else puts config, whose members are the n options. While the function is open, they become
+ * declarations. */
 li_status lii_options_declare(li_engine *engine, const lii_option *options, size_t n, const li_event_config *config,
                               li_error *err);
-int lii_option_is_stale(li_engine *engine, const lii_option *option); /* a prune would reset it */
-li_status lii_options_prune(li_engine *engine, li_error *err);
-li_status lii_options_declare_late(li_engine *engine, li_error *err); /* stores the origin of LII_COUNT_LATE_VALUES */
+int lii_option_is_stale(li_engine *engine, const lii_option *option); /* it is declared, but not by this process */
+li_status lii_option_note_end(li_engine *engine, const lii_option *option, li_error *err); /* after its reset */
+li_status lii_options_close(lii_review *review);     /* as lii_triggers_close */
+li_status lii_options_reconcile(lii_review *review); /* as lii_triggers_reconcile */
+/* On a shared store, gives the handlers of closed functions the timeouts and variables that this process declares. */
+li_status lii_options_apply_own(li_engine *engine);
+
+/* ---- reserve.c */
+li_status lii_reservation_write(li_engine *engine, const lii_option *option, li_error *err);
+
+/* ---- reconcile.c; for lib/open.c */
+extern const lii_wiring_hooks lii_reconciliation;
+li_status lii_wiring_follow(void *engine, const li_store_change *changes, size_t n);
 
 /* ---- advice.c */
 void lii_advise_on_option(li_engine *engine, const lii_option *option);

@@ -24,21 +24,22 @@ backend/store base json
 backend/retry base json
 backend/destination base json
 engine base json
-trigger base json iam schedule match
-mapping base json match
+program base json
+trigger base json iam schedule match program
+mapping base json match program
 mapping/plan base
 mapping/records base json
 mapping/consumer base json mapping mapping/local
 mapping/steps base json mapping mapping/local
 mapping/local base json mapping
-open.c trigger mapping
+open.c trigger mapping wiring
 jobs.c base
 service base json iam schedule match trigger
 samples base json
 durable base json
 explore base json
 control base json
-wiring base json
+wiring base json program
 kit base json wiring
 executor base
 api base json iam
@@ -69,6 +70,7 @@ engine backend/queue/local_queue.h
 engine backend/destination/local_queue.h
 engine backend/destination/function.h
 backend/destination backend/queue/local_queue.h
+program engine/extend.h
 trigger engine/extend.h
 trigger backend/queue/local_queue.h
 mapping engine/extend.h

@@ -194,6 +194,17 @@ static inline const char *trigger_ids(void)
     return ids;
 }
 
+static inline void skip_mapping(void *user, const li_mapping_info *info)
+{
+    (void)user;
+    (void)info;
+}
+
+static inline size_t count_mappings(void)
+{
+    return li_mapping_each(APP, skip_mapping, NULL);
+}
+
 static inline li_function_info describe(const char *function)
 {
     li_function_info info = { .size = sizeof info };

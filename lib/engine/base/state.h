@@ -159,8 +159,8 @@ struct li_engine {
     lii_sharing sharing;             /* engine.c and the queue fill it */
     atomic_int has_run;              /* the application has started or stepped it, or has asked it for an invocation */
     atomic_ullong running_since_ns;  /* when that happened first, or first after a stop; 0: it has not */
-    void (*_Atomic before_free)(li_engine *engine); /* of the triggers; may be NULL */
-    atomic_int has_pruned;           /* li_engine_prune was called */
+    const lii_wiring_hooks *wiring;  /* NULL: its store is not given */
+    atomic_uint closings;            /* 1 once it has tried to run, plus 2 for each prune */
     atomic_uint signs_of_running;    /* LII_IS_STEPPED and LII_HAS_HANDLERS, if the queue is shared */
     atomic_ullong refreshed_ns;      /* settings/follow.c: when the last refresh ended */
     lii_timer outcome_poll;          /* event/outcome.c */
@@ -322,14 +322,30 @@ static inline uint64_t lii_now_ns(const li_engine *engine)
     return engine->now.read(engine->now.self);
 }
 
-/* Ends the program's declarations (lii_engine_stage), and makes the health check expect due work to start. The steps inside a
- * waiting call, such as a send, do neither. */
-static inline void lii_note_run(li_engine *engine)
+/* Closes the registered functions, reconciles their wiring, and makes the health check expect due work to start. The steps inside a
+ * waiting call, such as a send, do none of this. After an error, the caller must start no work. */
+static inline li_status lii_note_run(li_engine *engine, li_error *err)
 {
+    li_status status = LI_OK;
+
     if (atomic_load_explicit(&engine->running_since_ns, memory_order_relaxed) != 0)
-        return;
+        return LI_OK;
+    atomic_fetch_or(&engine->closings, 1);
+    if (engine->wiring && lii_phase(engine) == LII_PHASE_RUNNING)
+        status = engine->wiring->run(engine, err);
+    if (status != LI_OK)
+        return status;
     atomic_store(&engine->has_run, 1);
     atomic_store(&engine->running_since_ns, lii_now_ns(engine) | 1); /* a clock may read 0 */
+    return LI_OK;
+}
+
+/* Undoes that. */
+static inline void lii_note_stop(li_engine *engine)
+{
+    atomic_store(&engine->running_since_ns, 0);
+    if (engine->wiring)
+        engine->wiring->stop(engine);
 }
 
 uint64_t lii_ms_of_ns(const li_engine *engine, uint64_t ns); /* a monotonic reading as steady time */

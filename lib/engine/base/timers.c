@@ -449,23 +449,22 @@ int lii_step(li_engine *engine)
     return ran;
 }
 
-static li_status may_drive(li_engine *engine)
+static li_status begin_driving(li_engine *engine)
 {
     if (lii_is_forked(engine))
         return LI_E_FORKED;
     if (lii_inside(engine))
         return LI_E_MISUSE;
-    return atomic_load(&engine->is_threaded) ? LI_E_STATE : LI_OK;
+    return atomic_load(&engine->is_threaded) ? LI_E_STATE : lii_note_run(engine, NULL);
 }
 
 li_status li_engine_step(li_engine *engine, uint64_t *n_done)
 {
-    li_status status = may_drive(engine);
+    li_status status = begin_driving(engine);
     int ran;
 
     if (status != LI_OK)
         return status;
-    lii_note_run(engine);
     ran = lii_step(engine);
     if (n_done)
         *n_done = (uint64_t)ran;
@@ -474,12 +473,11 @@ li_status li_engine_step(li_engine *engine, uint64_t *n_done)
 
 li_status li_engine_run_until_idle(li_engine *engine, uint64_t *n_done)
 {
-    li_status status = may_drive(engine);
+    li_status status = begin_driving(engine);
     uint64_t n = 0;
 
     if (status != LI_OK)
         return status;
-    lii_note_run(engine);
     while (lii_step(engine))
         n++;
     if (n_done)

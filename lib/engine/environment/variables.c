@@ -94,6 +94,7 @@ static void add_own_variables(lii_buf *list, const lii_attributes *attributes)
 
 const char *lii_invocation_variables(li_invocation *inv)
 {
+    const lii_attributes *attributes;
     lii_buf list;
     size_t len;
 
@@ -101,8 +102,11 @@ const char *lii_invocation_variables(li_invocation *inv)
         return inv->env->variables;
     lii_buf_init(&list, &inv->engine->allocator);
     li_invocation_each_variable(inv, add_default, &list);
-    if (inv->code->attributes)
-        add_own_variables(&list, inv->code->attributes);
+    pthread_mutex_lock(&inv->engine->lock);
+    attributes = inv->env->version->number == 0 ? inv->function->locked.own_attributes : NULL;
+    if (attributes || inv->code->attributes)
+        add_own_variables(&list, attributes ? attributes : inv->code->attributes);
+    pthread_mutex_unlock(&inv->engine->lock);
     li_invocation_each_variable(inv, add_reserved, &list);
     if (lii_buf_add_byte(&list, '\0') == LI_OK)
         inv->env->variables = lii_buf_take(&list, &len);

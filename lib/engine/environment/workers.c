@@ -365,6 +365,9 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
     if (engine->is_virtual || !lii_clock_can_wait(engine->clock))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "clock",
                          "an engine with a virtual clock cannot start worker threads; advance its clock instead");
+    status = lii_note_run(engine, err);
+    if (status != LI_OK)
+        return status;
     pthread_mutex_lock(&engine->lock);
     if (engine->locked.is_queue_stopping) {
         pthread_mutex_unlock(&engine->lock);
@@ -386,7 +389,6 @@ li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err)
     lii_os_mask_get(&engine->locked.workers.mask);
     lii_os_sigpipe_hold();
     lii_os_streams_reserve(); /* a daemon may have closed them since li_engine_new */
-    lii_note_run(engine);
     atomic_store(&engine->is_threaded, 1);
     if (spawn_locked(engine, keeper_main, NULL) != 0)
         status = LI_E_NOMEM;

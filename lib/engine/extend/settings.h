@@ -1,4 +1,4 @@
-/* settings.h - the store, the changes of other engines, and the settings that a prune resets. */
+/* settings.h - the store, the changes of other engines, and the settings that end with their declarations. */
 #ifndef LII_ENGINE_EXTEND_SETTINGS_H
 #define LII_ENGINE_EXTEND_SETTINGS_H
 
@@ -61,7 +61,15 @@ typedef struct lii_stored {
 /* While changes are applied: whether this is a lost row that the engine may keep, and whether it keeps that function. */
 int lii_settings_is_lost(const li_engine *engine, const li_store_change *change);
 int lii_function_is_lost(li_engine *engine, li_slice name);
-li_status lii_engine_new(li_engine **engine, const li_engine_options *options, const lii_stored *stored, li_error *err);
+/* What the engine tells wiring/reconcile.c, if its store is given. None is called under a lock of the engine. */
+typedef struct lii_wiring_hooks {
+    li_status (*run)(li_engine *engine, li_error *err);     /* before its first work, and before the first after a stop */
+    void (*stop)(li_engine *engine);                        /* at a stop, and before it is freed */
+    void (*updated)(li_engine *engine);                     /* after li_function_update */
+    void (*removed)(li_engine *engine, const char *function);
+} lii_wiring_hooks;
+li_status lii_engine_new(li_engine **engine, const li_engine_options *options, const lii_stored *stored, const lii_wiring_hooks *wiring,
+                         li_error *err);
 void lii_backends_free(const li_engine_options *options); /* those that an engine would have taken */
 
 /* defaults.c */
@@ -78,7 +86,7 @@ struct lii_loss;
 /* Takes the handler from a function in this process only, as if it had been read from the store and not registered. */
 void lii_function_unbind(li_engine *engine, const char *name);
 
-/* The settings of a function that li_engine_prune can reset: the LI_OPTION_* of wiring.h, and these. */
+/* The settings of a function that a program can declare: the LI_OPTION_* of wiring.h, and these. */
 enum { LII_OPTION_BACKOFF = LI_OPTION_BACKOFF_MS, /* with its cap, so LI_OPTION_BACKOFF_MAX_MS is no setting of its own */
        LII_OPTION_JITTER = LI_OPTION_JITTER_PERCENT,
        LII_OPTION_VARIABLE,
@@ -93,6 +101,23 @@ typedef struct lii_baseline {
 /* attributes may be NULL, and gets those of the registration. A function that does not exist gives zeros. */
 void lii_baseline_get(li_engine *engine, const char *name, lii_baseline *baseline, lii_buf *attributes);
 void lii_baseline_unset(li_engine *engine, const char *name, int32_t option); /* the last change was a short call's */
+
+/* How far this process is with the wiring of a function. */
+typedef enum lii_stage {
+    LII_FUNCTION_UNREGISTERED, /* li_function_register has not given it its handler here */
+    LII_FUNCTION_OPEN,         /* from then until the engine's first run or the next prune */
+    LII_FUNCTION_CLOSED,
+    LII_FUNCTION_FAILED        /* a wiring call has failed while it was open, so the program may lack declarations */
+} lii_stage;
+lii_stage lii_function_stage(li_engine *engine, const char *name);
+int lii_function_is_open(li_engine *engine, const char *name); /* also after a failure, but never inside a handler */
+li_status lii_function_note_wiring(li_engine *engine, const char *name, li_status status); /* returns status; the others may be NULL */
+unsigned lii_engine_closings(const li_engine *engine);         /* changes whenever the open functions close */
+void lii_engine_close_functions(li_engine *engine);            /* for a prune */
+/* Adds the name of each function that is registered here and no longer open, with its NUL. */
+void lii_functions_list_closed(li_engine *engine, lii_buf *names);
+/* Gives the handlers of this process another timeout and other variables than the stored ones. 0 and an empty text undo that. */
+li_status lii_function_set_own(li_engine *engine, const char *name, uint32_t timeout_ms, li_slice attributes);
 /* Gives one setting of an event invoke config its default, and removes a config that has no other. */
 li_status lii_event_config_reset(li_engine *engine, const char *name, int32_t option, li_error *err);
 

@@ -303,7 +303,7 @@ li_status lii_function_timeout(li_engine *engine, const char *name, uint64_t *ti
     pthread_mutex_lock(&engine->lock);
     code = lii_code_locked(target.function, target.qualifier);
     if (code && (code->binding != LII_BIND_C || code->handler.handler) && !lii_is_polled_elsewhere_locked(target.function, code))
-        *timeout_ms = code->timeout_ms;
+        *timeout_ms = code->timeout_ns / LI_MS_NS;
     else
         status = LI_E_NOT_FOUND;
     if (is_poll)

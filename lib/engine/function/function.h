@@ -48,7 +48,7 @@ enum { LII_BIND_C = 1, LII_BIND_POLL = 2, LII_BIND_EXECUTOR = 3 };
 typedef struct lii_code {
     atomic_uint refs;            /* first: all behind it is copied (lii_code_copy) */
     uint32_t flags;              /* what each call reads is in one line, to the handler's user data */
-    uint64_t timeout_ns;
+    uint64_t timeout_ns;         /* in this process, so it may differ from the stored timeout_ms */
     int32_t run_on;
     uint32_t timeout_ms;
     uint32_t memory_mb;
@@ -193,6 +193,10 @@ struct li_function {
         int64_t reserved;            /* LI_UNRESERVED or the cap */
         lii_baseline baseline;
         lii_attributes *baseline_attributes;
+        unsigned closings;           /* engine.closings at its registration */
+        int has_failed_wiring;
+        uint32_t own_timeout_ms;     /* this and the next are of lii_function_set_own */
+        lii_attributes *own_attributes;
         lii_lane *lanes;
         lii_alias *aliases;
         lii_event_config *configs;

@@ -41,7 +41,7 @@ static LII_COLD void own_document(li_invocation *inv, const char *type, const ch
 static LII_COLD void timeout_document(li_invocation *inv)
 {
     char message[160], at[LII_TIME_SIZE];
-    unsigned hundredths = (inv->code->timeout_ms + 5) / 10;   /* of a second; no %f, whose point depends on the locale */
+    unsigned hundredths = (unsigned)(inv->code->timeout_ns / LI_MS_NS + 5) / 10;   /* of a second; no %f, whose point depends on the locale */
 
     if (LII_CONFIG(inv->engine, timeout_text)) {
         lii_time_ms(lii_date_of_ns(inv->engine, inv->end_ns), at);

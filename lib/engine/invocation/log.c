@@ -357,8 +357,8 @@ static void report_as_text(li_invocation *inv, lii_buf *log)
         char at[LII_TIME_SIZE];
 
         lii_time_ms(lii_date_of_ns(inv->engine, inv->end_ns), at);
-        lii_buf_addf(log, "%s %s Task timed out after %u.%02u seconds\n\n", at, id, (inv->code->timeout_ms + 5) / 1000,
-                     (inv->code->timeout_ms + 5) / 10 % 100);
+        lii_buf_addf(log, "%s %s Task timed out after %u.%02u seconds\n\n", at, id, (unsigned)(inv->code->timeout_ns / LI_MS_NS + 5) / 1000,
+                     (unsigned)(inv->code->timeout_ns / LI_MS_NS + 5) / 10 % 100);
     }
     add_log_text(log, "END RequestId: ", id);
     add_log_text(log, "\nREPORT RequestId: ", id);

@@ -366,7 +366,9 @@ li_status li_next_begin(li_engine *engine, const char *name, size_t name_len, vo
 
     if (lii_is_shut(engine))
         return lii_shut(engine, NULL);
-    lii_note_run(engine);
+    status = lii_note_run(engine, NULL);
+    if (status != LI_OK)
+        return status;
     lii_note_running(engine, LII_HAS_HANDLERS);
     if (!name)
         lii_poll_want_any(engine);
@@ -458,7 +460,9 @@ li_status li_next(li_engine *engine, const char *name, size_t name_len, uint64_t
     *out = NULL;
     if (wait_ms > 0 && lii_inside(engine))
         return LI_E_MISUSE;
-    lii_note_run(engine);
+    status = lii_note_run(engine, NULL);
+    if (status != LI_OK)
+        return status;
     lii_note_running(engine, LII_HAS_HANDLERS);
     if (!name)
         lii_poll_want_any(engine);

@@ -71,6 +71,8 @@ static lii_code *latest_code_locked(const row_change *c)
     memcpy(code->binding_text, own->binding_text, sizeof code->binding_text);
     code->binding = own->binding;
     code->run_on = own->run_on;
+    if (c->function->locked.own_timeout_ms != 0)
+        code->timeout_ns = c->function->locked.own_timeout_ms * LI_MS_NS;
     code->is_parked = 0;
     return code;
 }

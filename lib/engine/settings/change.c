@@ -238,6 +238,8 @@ li_status li_function_update(li_engine *engine, const li_function_spec *spec, ui
     lii_code_release(engine, old ? old : code);
     lii_closures_end(engine);
     lii_envs_retire_list(retired, LI_RETIRE_UPDATED);
+    if (old && engine->wiring)
+        engine->wiring->updated(engine);
     return status;
 }
 

@@ -156,7 +156,7 @@ static void keep_settings_locked(const li_function *function, lii_code *code)
     if (!function->is_restored || !old || old->declared != code->declared)
         return;
     code->timeout_ms = old->timeout_ms;
-    code->timeout_ns = old->timeout_ns;
+    code->timeout_ns = old->timeout_ms * LI_MS_NS;
     code->memory_mb = old->memory_mb;
     code->log_format = old->log_format;
     code->application_level = old->application_level;
@@ -365,7 +365,10 @@ static lii_code *commit_locked(registration *g)
         lii_function_link_locked(function);
     g->fresh = NULL;
     note_registered_locked(function, g->code);
+    if (!function->has_own_binding)
+        function->locked.closings = atomic_load(&engine->closings);
     function->has_own_binding = g->mode == MODE_REGISTER;
+    lii_function_drop_own_locked(function);
     commit_baseline_locked(g);
     if (old)
         g->code->active_ns = old->active_ns;

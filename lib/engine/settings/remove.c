@@ -66,6 +66,8 @@ li_status li_function_remove(li_engine *engine, const char *name, size_t name_le
         function->was_removed = 1;
         function->is_registered = 0;
         function->has_own_binding = 0;
+        function->locked.has_failed_wiring = 0;
+        lii_function_drop_own_locked(function);
         function->is_lost = 0;
         function->latest.locked.code = NULL;
         lii_function_reserve_locked(function, LI_UNRESERVED);
@@ -84,6 +86,8 @@ li_status li_function_remove(li_engine *engine, const char *name, size_t name_le
     if (old)
         lii_deleted_begin(function, NULL);
     tell_registries(engine, function->name);
+    if (engine->wiring && !lii_settings_is_applying(engine))
+        engine->wiring->removed(engine, function->name);
     lii_journal(engine, LI_STEP_FUNCTION, NULL, function->name, 0, "removed");
     return old ? LI_OK : lii_not_there(function, "", err);
 }
@@ -109,6 +113,7 @@ void lii_functions_free(li_engine *engine)
         lii_event_configs_free(function);
         lii_attributes_release(engine, function->locked.annotations);
         lii_attributes_release(engine, function->locked.baseline_attributes);
+        lii_function_drop_own_locked(function);
         lii_code_release(engine, code);
         lii_free(&engine->allocator, function->locked.rate_limit);
         lii_free(&engine->allocator, ((void **)(void *)function)[-1]);

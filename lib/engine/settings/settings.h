@@ -40,6 +40,7 @@ void lii_function_resume_locked(li_function *function); /* its lanes look again,
 /* ---- baseline.c */
 
 void lii_baseline_note_locked(li_function *function, int32_t option); /* a call of this run has set it */
+void lii_function_drop_own_locked(li_function *function);             /* see lii_function_set_own */
 
 /* ---- remove.c */
 

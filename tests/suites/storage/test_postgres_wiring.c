@@ -1,5 +1,7 @@
 /* test_postgres_wiring.c - the short calls, li_engine_prune and consumers, in processes that share a database. */
-#include "support/wiring_model.h"
+#include <lambdainvoke/services.h>
+
+#include "support/wiring_rig.h"
 
 #include <lambdainvoke/postgres.h>
 
@@ -42,13 +44,6 @@ static li_engine *open_process(void)
     MUST(li_local_queue_add(engine, "orders", NULL, 0, &rig.err));
     return engine;
 }
-
-START_TEST(test_an_edited_program_equals_a_new_one)
-{
-    model.open_watcher = open_process;
-    run_model(100, 10);
-}
-END_TEST
 
 START_TEST(test_a_prune_does_not_declare_what_another_process_has_kept)
 {
@@ -378,6 +373,7 @@ END_TEST
 
 static void *declare_together(void *engine)
 {
+    static const char *const subjects[] = { "red", "green", "blue" };
     li_status status = li_function_on_queue(engine, "job", QUEUE_ARN("orders"), NULL, NULL);
 
     for (int i = 0; status == LI_OK && i < 3; i++)
@@ -402,7 +398,7 @@ START_TEST(test_processes_that_start_together_store_their_wiring_once)
     }
     restart();
     ck_assert_str_eq(trigger_ids(), "job-s3-1 job-s3-2 job-s3-3 ");
-    ck_assert_uint_eq(li_mapping_each(APP, add_mapping_fact, NULL), 1);
+    ck_assert_uint_eq(count_mappings(), 1);
 }
 END_TEST
 
@@ -519,7 +515,6 @@ Suite *suite_postgres_wiring(void)
     tcase_add_unchecked_fixture(tcase, start_server, stop_server);
     tcase_add_checked_fixture(tcase, set_up, rig_tear_down);
     tcase_set_timeout(tcase, 240);
-    tcase_add_test(tcase, test_an_edited_program_equals_a_new_one);
     tcase_add_test(tcase, test_a_prune_does_not_declare_what_another_process_has_kept);
     tcase_add_loop_test(tcase, test_a_process_stores_its_function_and_schedules_again_after_a_restore, 0, 2);
     tcase_add_test(tcase, test_a_schedule_follows_the_unique_key_of_another_process_and_logs_skipped_runs);

@@ -1,5 +1,9 @@
-/* test_sqlite_wiring.c - what the short calls and li_engine_prune do to the wiring that earlier runs have stored. */
-#include "support/wiring_model.h"
+/* test_sqlite_wiring.c - what the short calls, a run and li_engine_prune do to the wiring that earlier runs have stored. */
+#include <stdlib.h>
+
+#include <lambdainvoke/services.h>
+
+#include "support/wiring_rig.h"
 
 #include "support/place.h"
 
@@ -20,12 +24,6 @@ static void tear_down(void)
     rig_tear_down();
     tear_down_place();
 }
-
-START_TEST(test_an_edited_program_equals_a_new_one)
-{
-    run_model((unsigned)_i, 20);
-}
-END_TEST
 
 static void schedule(const char *expression)
 {
@@ -80,19 +78,26 @@ START_TEST(test_undeclared_triggers_do_not_fire_and_keep_their_progress)
     schedule("rate(2 hours)");
     MUST(li_function_on_upload(APP, "scripted", "old", &rig.err));
     restart();
+    watched.is_0_7 = 0;
     ck_assert_uint_eq(upload(APP, "old"), 1);
     MUST(li_function_on_upload(APP, "scripted", "new", &rig.err));
-    ck_assert_uint_eq(upload(APP, "old"), 0);
-    check_contains(watched.log, "scripted-s3-1 does not fire");
-    watched.log[0] = '\0';
-    upload(APP, "old");
-    ck_assert_str_eq(watched.log, "");
     schedule("rate(9 days)");
     pass_time(3 * HOUR_MS);
     await_runs(0);
-    check_contains(watched.log, "job-schedule-1 does not fire");
+    ck_assert_uint_eq(upload(APP, "old"), 0);
+    check_contains(watched.log, "removed the trigger job-schedule-1 ");
     schedule("rate(2 hours)");
     await_runs(1);
+}
+END_TEST
+
+START_TEST(test_a_kept_put_replaces_a_call_that_the_program_has_edited)
+{
+    watched.is_0_7 = _i;
+    restart();
+    MUST(li_function_on_upload(APP, "scripted", "old", &rig.err));
+    restart();
+    MUST(li_function_on_upload(APP, "scripted", "new", &rig.err));
     MUST(put_upload("mine", BUCKET("old")));
     check_contains(watched.log, "removed the trigger scripted-s3-1");
 }
@@ -126,7 +131,7 @@ static const struct {
     const char *in_sender;
 } edits[] = {
     { "a", "b", "b" },      { "ab", "ac", "ac" }, { "ab", "cb", "bc" }, { "ab", "ba", "ab" },
-    { "ab", "cab", "abc" }, { "ab", "b", "b" },   { "ab", "bc", "bc" }, { "ab", "a", "ab" },
+    { "ab", "cab", "abc" }, { "ab", "b", "b" },   { "ab", "bc", "bc" }, { "ab", "a", "a" },
 };
 
 enum { N_EDITS = sizeof edits / sizeof *edits };
@@ -191,61 +196,85 @@ START_TEST(test_an_unchanged_start_that_fails_between_its_lines_turns_nothing_of
 }
 END_TEST
 
-START_TEST(test_the_marks_of_a_moved_line_are_stored_after_an_outage)
+START_TEST(test_a_run_that_cannot_end_a_trigger_fails_and_the_next_one_ends_it)
 {
     start_with_buckets("ab");
     start_with_buckets("b");
     watched.fail_at = watched.n_writes + 1;
+    ck_assert_int_eq(_i ? li_engine_start(APP, 1, NULL) : li_engine_step(APP, NULL), LI_E_IO);
+    ck_assert_str_eq(firing_buckets(), "ab");
     run_what_is_due();
-    watched.fail_at = 0;
-    check_contains(watched.log, "cannot turn off the old versions");
-    watched.n_writes = 0;
-    pass_time(2 * MINUTE_MS);
-    ck_assert_int_eq(watched.n_writes, 1);
     restart();
     ck_assert_str_eq(firing_buckets(), "b");
 }
 END_TEST
 
-START_TEST(test_a_superseded_schedule_makes_up_its_run_only_after_a_rollback)
+START_TEST(test_an_ended_schedule_makes_up_its_run_only_after_a_rollback)
 {
     restart();
     schedule("rate(2 hours)");
     restart();
     schedule("rate(9 days)");
+    run_what_is_due();
     rig_close();
     step_clock(3 * HOUR_MS);
     restart();
+    schedule("rate(9 days)");
     await_runs(0);
-    check_contains(watched.log, "a different trigger in its place");
     restart();
     schedule("rate(2 hours)");
-    restart();
     await_runs(1);
     check_contains(rig.event, "job-schedule-1\"");
 }
 END_TEST
 
-START_TEST(test_a_mark_outlasts_an_update_but_not_its_trigger)
+START_TEST(test_an_ended_trigger_is_deleted_after_30_days)
 {
-    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+    start_with_buckets("a");
+    MUST(li_trigger_set_enabled(APP, "job-s3-1", LI_Z, 0, &rig.err));
+    for (int start = 0; start < 2; start++) {
+        start_with_buckets("b");
+        run_what_is_due();
+        step_clock((_i ? 31 : 29) * 24 * HOUR_MS);
+    }
+    start_with_buckets("ba");
+    ck_assert_str_eq(firing_buckets(), _i ? "ab" : "b");
+}
+END_TEST
+
+static li_status copy_first_trigger(void *row, const li_store_change *change)
+{
+    if (change->key.len == strlen("job-s3-1"))
+        snprintf(row, 1000, "%.*s", (int)change->value.len, change->value.ptr);
+    return LI_OK;
+}
+
+static long long member_of(const char *row, const char *name)
+{
+    return atoll(strstr(row, name) + strlen(name));
+}
+
+/* The second mark is that of an earlier trigger with the same ID. */
+START_TEST(test_a_mark_of_0_9_ends_its_trigger)
+{
+    li_store_change mark = { .table = li_z("shared-trigger-mark"), .key = li_z("job-s3-1") };
+    char row[1000], value[200];
 
     start_with_buckets("a");
     start_with_buckets("b");
+    MUST(li_settings_watch(APP, "trigger", copy_first_trigger, row, &rig.err));
+    snprintf(value, sizeof value, "{\"created_ms\":%lld,\"declared\":%lld,\"call\":1,\"superseded\":true}",
+             member_of(row, "\"created_ms\":") - _i, member_of(row, "\"declared\":"));
+    mark.table.len = strlen(mark.table.ptr);
+    mark.key.len = strlen(mark.key.ptr);
+    mark.value = (li_slice){ value, strlen(value) };
+    MUST(li_settings_write(APP, &mark, 1, &rig.err));
     restart();
-    spec.id = li_z("job-s3-1");
-    spec.options = li_z(BUCKET("in-c"));
-    MUST(li_trigger_update(APP, &spec, &rig.err));
-    ck_assert_str_eq(firing_buckets(), "b");
-    restart();
-    ck_assert_str_eq(firing_buckets(), "b");
-
-    watched.is_0_8 = 1;
-    MUST(li_engine_prune(APP, &rig.err));
-    step_clock(HOUR_MS);
+    ck_assert_str_eq(firing_buckets(), _i ? "ab" : "b");
     start_with_buckets("a");
+    run_what_is_due();
     restart();
-    ck_assert_str_eq(firing_buckets(), "a");
+    ck_assert_str_eq(trigger_ids(), "job-s3-1 ");
 }
 END_TEST
 
@@ -253,9 +282,11 @@ START_TEST(test_a_failed_rollback_changes_nothing)
 {
     start_with_buckets("a");
     start_with_buckets("b");
+    run_what_is_due();
     restart();
     watched.fail_at = watched.n_writes + 1;
     ck_assert_int_eq(li_function_on_upload(APP, "job", "in-a", NULL), LI_E_IO);
+    run_what_is_due();
     ck_assert_str_eq(firing_buckets(), "b");
 }
 END_TEST
@@ -300,6 +331,14 @@ static void check_all_stay(int stay)
     ck_assert_int_eq(strstr(attributes_of("job"), "gold") != NULL, stay);
 }
 
+static void restart_and_register_after(int how)
+{
+    restart();
+    MUST(li_function_remove(APP, "job", LI_Z, &rig.err));
+    end_declarations(how);
+    add_brief_function(APP, "job");
+}
+
 static void restart_and_prune(void)
 {
     MUST(li_engine_stop(APP, 60000, NULL, NULL));
@@ -313,6 +352,7 @@ START_TEST(test_a_call_at_run_time_is_no_declaration)
     restart();
     if (_i >= N_ENDS)
         schedule_and_configure();
+    run_what_is_due();
     restart();
     end_declarations(_i % N_ENDS);
     schedule_and_configure();
@@ -321,22 +361,25 @@ START_TEST(test_a_call_at_run_time_is_no_declaration)
 }
 END_TEST
 
-START_TEST(test_only_the_first_prune_declares_the_calls_before_it)
+/* In the first half, the function has closed before the calls. */
+START_TEST(test_a_prune_declares_only_the_calls_of_open_functions)
 {
     restart();
-    end_declarations(_i);
+    if (_i < N_ENDS)
+        end_declarations(_i);
+    else
+        restart_and_register_after(_i - N_ENDS);
     schedule_and_configure();
     MUST(li_engine_prune(APP, &rig.err));
     check_all_stay(1);
     restart_and_prune();
-    check_all_stay(_i == BY_PRUNE);
+    check_all_stay(_i < N_ENDS);
 }
 END_TEST
 
 START_TEST(test_a_prune_does_not_declare_a_kept_trigger)
 {
-    restart();
-    run_what_is_due();
+    restart_and_register_after(BY_RUN);
     put_schedule("job", "mine", "rate(7 days)");
     MUST(put_upload("mine", BUCKET("films")));
     MUST(li_trigger_update(APP, &(li_trigger_spec){ .size = sizeof(li_trigger_spec), .id = li_z("mine") }, &rig.err));
@@ -348,8 +391,7 @@ END_TEST
 
 START_TEST(test_a_prune_does_not_declare_an_operators_value)
 {
-    restart();
-    run_what_is_due();
+    restart_and_register_after(BY_RUN);
     set_number(LI_OPTION_CONCURRENCY, 5);
     MUST(li_function_set_concurrency(APP, "job", LI_Z, 9, &rig.err));
     MUST(li_engine_prune(APP, &rig.err));
@@ -360,8 +402,7 @@ END_TEST
 
 START_TEST(test_a_second_prune_finishes_the_declarations_of_a_failed_one)
 {
-    restart();
-    run_what_is_due();
+    restart_and_register_after(BY_RUN);
     schedule_and_configure();
     watched.fail_at = watched.n_writes + 1 + _i;
     ck_assert_int_eq(li_engine_prune(APP, NULL), LI_E_IO);
@@ -377,6 +418,7 @@ START_TEST(test_a_send_does_not_end_the_declarations)
     restart();
     MUST(li_invoke_event(APP, "job", LI_Z, "{}", LI_Z, NULL, NULL, &rig.err));
     schedule_and_configure();
+    run_what_is_due();
     restart_and_prune();
     check_all_stay(0);
 }
@@ -416,10 +458,12 @@ START_TEST(test_a_refused_call_changes_nothing)
     MUST(li_function_on(APP, "job", "s3", "{\"bucket\":\"photos\",\"prefix\":\"in/\"}", &rig.err));
     MUST(put_upload("operator", "{\"events\":[\"s3:ObjectCreated:*\"],\"bucket\":\"photos\",\"prefix\":\"out/\"}"));
     set_number(LI_OPTION_TIMEOUT_MS, 5000);
+    run_what_is_due();
     restart();
     ck_assert_int_eq(li_function_on_upload(APP, "job", "photos", NULL), LI_E_INVALID);
     watched.fail_at = watched.n_writes + 1;
     ck_assert_int_eq(li_function_on(APP, "job", "s3", "{\"bucket\":\"photos\",\"prefix\":\"i\"}", NULL), LI_E_IO);
+    watched.fail_at = 0;
     ck_assert_uint_eq(upload(APP, "photos"), 1);
     ck_assert_int_eq(li_function_set_option(APP, "job", LI_OPTION_TIMEOUT_MS, 0, NULL, NULL), LI_E_VALIDATION);
     ck_assert_int_eq(li_function_set_option(APP, "job", LI_OPTION_ON_FAILURE, 0, NULL, NULL), LI_E_INVALID);
@@ -427,6 +471,9 @@ START_TEST(test_a_refused_call_changes_nothing)
     ck_assert_int_ne(li_local_queue_add(APP, "a wrong name", "dead", 3, NULL), LI_OK);
     ck_assert_int_eq(li_local_queue_find(APP, "dead", LI_Z, &queue), LI_E_NOT_FOUND);
     MUST(li_engine_prune(APP, &rig.err));
+    ck_assert_str_eq(trigger_ids(), "job-s3-1 operator ");
+    ck_assert_uint_eq(describe("job").timeout_ms, 5000);
+    restart_and_prune();
     ck_assert_str_eq(trigger_ids(), "operator ");
     ck_assert_uint_eq(describe("job").timeout_ms, 3000);
 }
@@ -526,11 +573,6 @@ START_TEST(test_a_registered_destination_takes_precedence_over_a_queue_of_its_na
 }
 END_TEST
 
-static size_t count_mappings(void)
-{
-    return li_mapping_each(APP, add_mapping_fact, NULL);
-}
-
 static void wire_job(void)
 {
     MUST(li_local_queue_add(APP, "orders", NULL, 0, &rig.err));
@@ -547,11 +589,13 @@ START_TEST(test_the_wiring_of_0_7_is_pruned_only_after_a_run_has_declared_it)
     wire_job();
     watched.is_0_7 = 0;
     restart();
+    MUST(li_services_add(APP, &rig.err));
     MUST(li_engine_prune(APP, &rig.err));
     ck_assert_int_eq(watched.n_writes, 0);
     check_contains(watched.log, "origin is unknown");
     restart();
     wire_job();
+    run_what_is_due();
     restart();
     MUST(li_engine_prune(APP, &rig.err));
     check_contains(watched.log, "job: removed the trigger job-apigw-http-1");
@@ -570,6 +614,7 @@ START_TEST(test_a_prune_keeps_what_operators_and_long_calls_have_set)
     restart();
     wire_job();
     set_number(LI_OPTION_RECURSION, LI_RECURSION_ALLOW);
+    run_what_is_due();
     MUST(li_function_on_upload(APP, "job", "photos", &rig.err));
     MUST(li_trigger_set_enabled(APP, "job-s3-1", LI_Z, 0, &rig.err));
     MUST(put_upload("job-s3-2", BUCKET("films")));
@@ -602,6 +647,7 @@ START_TEST(test_a_stale_timeout_does_not_prevent_a_mapping)
     MUST(li_local_queue_add(APP, "orders", NULL, 0, &rig.err));
     set_number(LI_OPTION_TIMEOUT_MS, 60000);
     ck_assert_int_eq(li_function_on_queue(APP, "job", "orders", NULL, NULL), LI_E_INVALID);
+    run_what_is_due();
     restart();
     ck_assert_int_eq(li_function_on_queue(APP, "job", "brief", NULL, NULL), LI_E_INVALID);
     ck_assert_uint_eq(describe("job").timeout_ms, 60000);
@@ -610,22 +656,28 @@ START_TEST(test_a_stale_timeout_does_not_prevent_a_mapping)
 }
 END_TEST
 
-static void change_timeout(void)
+static void run_with_timeout(int64_t timeout_ms)
 {
     restart();
-    set_number(LI_OPTION_TIMEOUT_MS, 7000);
+    set_number(LI_OPTION_TIMEOUT_MS, timeout_ms);
+    run_what_is_due();
 }
 
-START_TEST(test_a_kill_leaves_no_setting_without_its_origin)
+static void roll_timeout_back(void)
 {
-    restart();
-    set_number(LI_OPTION_TIMEOUT_MS, 5000);
+    run_with_timeout(5000);
+}
+
+START_TEST(test_a_kill_leaves_no_returning_setting_without_its_origin)
+{
+    run_with_timeout(5000);
+    run_with_timeout(7000);
     rig_close();
     watched.kill_at = _i + 1;
-    in_killed_process(change_timeout);
+    in_killed_process(roll_timeout_back);
     watched.kill_at = 0;
     restart();
-    MUST(li_engine_prune(APP, &rig.err));
+    run_what_is_due();
     ck_assert_uint_eq(describe("job").timeout_ms, 3000);
 }
 END_TEST
@@ -654,9 +706,11 @@ START_TEST(test_a_computed_schedule_does_not_fill_the_store)
         MUST(li_config_set(APP, "limits.triggers", _i ? 3 : 100, &rig.err));
         snprintf(text, sizeof text, "rate(%d hours)", start + 2);
         schedule(text);
+        if (_i == 0)
+            run_what_is_due();
     }
-    ck_assert_uint_eq(li_trigger_each(APP, NULL, 0, add_trigger_id, text), _i ? 3 : 16);
-    check_contains(watched.log, "replaced the trigger job-schedule-1 ");
+    ck_assert_uint_eq(li_trigger_each(APP, NULL, 0, add_trigger_id, text), _i ? 3 : 1);
+    check_contains(watched.log, "removed the trigger job-schedule-");
 }
 END_TEST
 
@@ -671,12 +725,13 @@ START_TEST(test_the_id_of_a_call_names_its_edited_trigger)
         ck_assert_int_eq((int)upload(APP, "new"), is_enabled);
     }
     MUST(li_trigger_remove(APP, "job-s3-1", LI_Z, &rig.err));
-    ck_assert_uint_eq(upload(APP, "new") + upload(APP, "old"), 0);
     ck_assert_int_eq(li_trigger_remove(APP, "job-s3-1", LI_Z, NULL), LI_E_NOT_FOUND);
+    run_what_is_due();
+    ck_assert_uint_eq(upload(APP, "new") + upload(APP, "old"), 0);
 }
 END_TEST
 
-START_TEST(test_a_schedule_of_the_other_call_warns)
+START_TEST(test_a_schedule_of_the_other_call_ends)
 {
     for (int start = 0; start < 2; start++) {
         restart();
@@ -684,10 +739,11 @@ START_TEST(test_a_schedule_of_the_other_call_warns)
             schedule("rate(2 hours)");
         else
             put_schedule("job", "job", "rate(2 hours)");
+        run_what_is_due();
     }
     pass_time(3 * HOUR_MS);
-    await_runs(2);
-    check_contains(watched.log, "fires in addition");
+    await_runs(1);
+    ck_assert_str_eq(trigger_ids(), _i ? "job-schedule-1 " : "job ");
 }
 END_TEST
 
@@ -696,6 +752,7 @@ START_TEST(test_a_stale_reservation_gives_way)
     restart();
     set_number(LI_OPTION_CONCURRENCY, 500);
     ck_assert_int_eq(li_function_set_option(APP, "scripted", LI_OPTION_CONCURRENCY, 500, NULL, NULL), LI_E_VALIDATION);
+    run_what_is_due();
     restart();
     ck_assert_int_eq(li_function_set_option(APP, "scripted", LI_OPTION_CONCURRENCY, 999, NULL, NULL), LI_E_VALIDATION);
     ck_assert_int_eq(describe("job").reserved_concurrency, 500);
@@ -765,18 +822,19 @@ Suite *suite_sqlite_wiring(void)
 
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 120);
-    tcase_add_loop_test(tcase, test_an_edited_program_equals_a_new_one, 0, 4);
     tcase_add_loop_test(tcase, test_a_second_schedule_keeps_its_id_and_its_missed_run, 0, 2);
     tcase_add_loop_test(tcase, test_undeclared_triggers_do_not_fire_and_keep_their_progress, 0, 2);
+    tcase_add_loop_test(tcase, test_a_kept_put_replaces_a_call_that_the_program_has_edited, 0, 2);
     tcase_add_loop_test(tcase, test_a_sender_fires_the_last_version_of_each_call, 0, 3 * N_EDITS);
     tcase_add_loop_test(tcase, test_a_start_that_is_killed_between_its_lines_turns_nothing_off, 0, 3);
     tcase_add_test(tcase, test_an_unchanged_start_that_fails_between_its_lines_turns_nothing_off);
-    tcase_add_test(tcase, test_the_marks_of_a_moved_line_are_stored_after_an_outage);
-    tcase_add_test(tcase, test_a_superseded_schedule_makes_up_its_run_only_after_a_rollback);
-    tcase_add_test(tcase, test_a_mark_outlasts_an_update_but_not_its_trigger);
+    tcase_add_loop_test(tcase, test_a_run_that_cannot_end_a_trigger_fails_and_the_next_one_ends_it, 0, 2);
+    tcase_add_test(tcase, test_an_ended_schedule_makes_up_its_run_only_after_a_rollback);
+    tcase_add_loop_test(tcase, test_an_ended_trigger_is_deleted_after_30_days, 0, 2);
+    tcase_add_loop_test(tcase, test_a_mark_of_0_9_ends_its_trigger, 0, 2);
     tcase_add_test(tcase, test_a_failed_rollback_changes_nothing);
     tcase_add_loop_test(tcase, test_a_call_at_run_time_is_no_declaration, 0, 2 * N_ENDS);
-    tcase_add_loop_test(tcase, test_only_the_first_prune_declares_the_calls_before_it, 0, N_ENDS);
+    tcase_add_loop_test(tcase, test_a_prune_declares_only_the_calls_of_open_functions, 0, 2 * N_ENDS);
     tcase_add_test(tcase, test_a_prune_does_not_declare_a_kept_trigger);
     tcase_add_test(tcase, test_a_prune_does_not_declare_an_operators_value);
     tcase_add_loop_test(tcase, test_a_second_prune_finishes_the_declarations_of_a_failed_one, 0, 3);
@@ -791,11 +849,11 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_test(tcase, test_the_wiring_of_0_7_is_pruned_only_after_a_run_has_declared_it);
     tcase_add_test(tcase, test_a_prune_keeps_what_operators_and_long_calls_have_set);
     tcase_add_test(tcase, test_a_stale_timeout_does_not_prevent_a_mapping);
-    tcase_add_loop_test(tcase, test_a_kill_leaves_no_setting_without_its_origin, 0, 4);
+    tcase_add_loop_test(tcase, test_a_kill_leaves_no_returning_setting_without_its_origin, 0, 4);
     tcase_add_test(tcase, test_a_number_of_0_7_after_a_gap_is_not_of_a_short_call);
     tcase_add_loop_test(tcase, test_a_computed_schedule_does_not_fill_the_store, 0, 2);
     tcase_add_test(tcase, test_the_id_of_a_call_names_its_edited_trigger);
-    tcase_add_loop_test(tcase, test_a_schedule_of_the_other_call_warns, 0, 2);
+    tcase_add_loop_test(tcase, test_a_schedule_of_the_other_call_ends, 0, 2);
     tcase_add_test(tcase, test_a_stale_reservation_gives_way);
     tcase_add_test(tcase, test_a_consumer_replaces_a_stale_mapping);
     tcase_add_test(tcase, test_a_renamed_function_gets_the_unread_records);
