@@ -36,7 +36,7 @@ static int is_patient(lii_program *p)
 {
     uint64_t now_ns = lii_engine_now_ns(p->engine);
 
-    if (p->renewed_ns != 0 && now_ns - p->renewed_ns > LII_LAPSE_MS / 2 * LI_MS_NS)
+    if (p->renewed_ns != 0 && now_ns > p->renewed_ns + LII_LAPSE_MS / 2 * LI_MS_NS)
         p->patient_until_ns = now_ns + LII_LAPSE_MS * LI_MS_NS;
     return now_ns < p->patient_until_ns;
 }

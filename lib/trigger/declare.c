@@ -23,7 +23,7 @@ typedef struct trigger_call {
     const lii_trigger_kind *kind;
     li_trigger_spec spec;
     char function[LII_FUNCTION_MAX + 1];
-    int is_declaration; /* it is an `on` call, or a put that becomes a declaration when its function closes */
+    lii_origin origin; /* of a new trigger: OTHER, PENDING or NUMBERED */
     uint32_t checksum;
     call_entry *group; /* this and the next are NULL for a put */
     call_entry *entry;
@@ -156,7 +156,7 @@ static li_status try_ended(trigger_call *c, li_slice id, int *is_taken, li_error
     li_trigger *t = NULL;
 
     *is_taken = lii_trigger_find(c->registry, id) != NULL;
-    if (!*is_taken && c->is_declaration && lii_store_is_given(c->registry->engine))
+    if (!*is_taken && c->origin != LII_ORIGIN_OTHER && lii_store_is_given(c->registry->engine))
         status = lii_trigger_read_ended(c->registry->engine, id, &t, err);
     if (!t)
         return status;
@@ -200,7 +200,7 @@ static li_status make_declared(trigger_call *c, li_error *err)
     if (status != LI_OK)
         return status;
     c->trigger->declared = c->checksum;
-    c->trigger->origin = c->group ? LII_ORIGIN_NUMBERED : LII_ORIGIN_OTHER;
+    c->trigger->origin = c->origin;
     c->trigger->is_enabled = !c->spec.is_disabled;
     c->trigger->sequence = c->registry->locked.sequence + 1;
     status = lii_trigger_check_target(c->trigger, err);
@@ -217,8 +217,8 @@ static int gives_way_to_call(const void *call, const li_trigger *other)
     const trigger_call *c = call;
     char group[TRIGGER_ID_SIZE];
 
-    if (c->is_declaration)
-        return other->origin != LII_ORIGIN_OTHER && !lii_trigger_is_own(other);
+    if (c->origin != LII_ORIGIN_OTHER)
+        return other->origin > LII_ORIGIN_PENDING && !lii_trigger_is_own(other);
     name_group(other->function.ptr, other->kind, group);
     return is_others_call(other) && lii_table_get(&c->registry->locked.calls, group, strlen(group));
 }
@@ -261,7 +261,7 @@ static li_status plan_swap(trigger_call *c, lii_swap *swap, li_error *err)
 /* Two calls of engine.schedule have the same default ID. A chosen ID, keep() or a removal shows that a change is meant. */
 static li_status check_default_id(const trigger_call *c, li_error *err)
 {
-    const li_trigger *old = c->is_declaration && !c->group ? lii_trigger_find(c->registry, c->spec.id) : NULL;
+    const li_trigger *old = c->origin == LII_ORIGIN_PENDING ? lii_trigger_find(c->registry, c->spec.id) : NULL;
 
     if (!old || old->is_restored || !lii_firing_of(old) || strcmp(old->id, old->journal_name) != 0 || !lii_trigger_is_own(old))
         return LI_OK;
@@ -295,14 +295,11 @@ static li_status store_call(trigger_call *c, li_error *err)
 static li_status adopt_trigger(const trigger_call *c, li_error *err)
 {
     li_trigger *t = c->trigger;
-    lii_origin origin = LII_ORIGIN_OTHER;
-    li_status status = LI_OK;
+    int is_repeat = c->origin == LII_ORIGIN_PENDING && t->origin == LII_ORIGIN_DECLARED;
+    lii_origin origin = is_repeat ? LII_ORIGIN_DECLARED : c->origin;
+    li_status status;
     lii_rows rows;
 
-    if (c->group)
-        origin = LII_ORIGIN_NUMBERED;
-    else if (c->is_declaration && t->origin == LII_ORIGIN_DECLARED)
-        origin = LII_ORIGIN_DECLARED;
     lii_rows_init(&rows, t->engine);
     if (origin != t->origin && lii_store_is_given(t->engine))
         lii_trigger_write_row(t, t->is_enabled, origin, lii_rows_add(&rows, LII_TRIGGER_TABLE, lii_slice(t->id, LI_Z)));
@@ -321,11 +318,11 @@ static li_status note_declaration(const trigger_call *c, uint64_t outdated, li_e
     const li_trigger *t = c->trigger;
     lii_wiring wiring = lii_trigger_wiring(t);
     lii_declaration d = { LII_WIRING_TRIGGER, wiring.name, wiring.slot, lii_trigger_content(t),
-                          t->origin == LII_ORIGIN_OTHER, lii_slice(t->id, LI_Z), { NULL, 0 } };
+                          t->origin == LII_ORIGIN_PENDING, lii_slice(t->id, LI_Z), { NULL, 0 } };
     li_status status;
     lii_buf row;
 
-    if (!c->is_declaration) {
+    if (c->origin == LII_ORIGIN_OTHER) {
         lii_program_withdraw(t->engine, wiring.name);
         return LI_OK;
     }
@@ -341,14 +338,14 @@ static li_status note_declaration(const trigger_call *c, uint64_t outdated, li_e
 }
 
 /* The caller holds `changing`, and gets a reference to c->trigger. */
-static li_status run_call(trigger_call *c, int is_on_call, li_error *err)
+static li_status run_call(trigger_call *c, li_error *err)
 {
     lii_triggers *r = c->registry;
     uint64_t outdated = r->locked.sequence;
     li_status status = LI_OK;
 
     pthread_mutex_lock(&r->locked.lock);
-    if (is_on_call)
+    if (c->origin == LII_ORIGIN_NUMBERED)
         status = number_call_locked(c);
     pthread_mutex_unlock(&r->locked.lock);
     if (status != LI_OK)
@@ -362,7 +359,7 @@ static li_status run_call(trigger_call *c, int is_on_call, li_error *err)
         return status;
     pthread_mutex_lock(&r->locked.lock);
     c->trigger->is_restored = 0;
-    if (is_on_call) {
+    if (c->group) {
         c->group->n_calls++;
         memcpy(c->entry->stored, c->trigger->id, sizeof c->entry->stored);
     }
@@ -372,7 +369,7 @@ static li_status run_call(trigger_call *c, int is_on_call, li_error *err)
     return LI_OK;
 }
 
-static li_status make_call(li_engine *engine, const li_trigger_spec *spec, int is_on_call, trigger_call *c, li_error *err)
+static li_status make_call(li_engine *engine, const li_trigger_spec *spec, trigger_call *c, li_error *err)
 {
     lii_buf unused; /* it is for LI_TRIGGER_BY_FORM */
     li_status status = lii_trigger_spec_read_new(engine, spec, LI_TRIGGER_DECLARED, &c->spec, &c->kind, &unused, err);
@@ -382,15 +379,16 @@ static li_status make_call(li_engine *engine, const li_trigger_spec *spec, int i
     if (status != LI_OK)
         return status;
     lii_buf_fini(&unused);
-    if (!c->spec.id.ptr && !is_on_call)
+    if (!c->spec.id.ptr && c->origin != LII_ORIGIN_NUMBERED)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, "id",
                          "a trigger must have an ID to be created or replaced with put");
-    c->is_declaration = is_on_call || ((c->spec.flags & LI_TRIGGER_DECLARED) && lii_function_is_open(engine, c->function));
+    if ((c->spec.flags & LI_TRIGGER_DECLARED) && lii_function_is_open(engine, c->function))
+        c->origin = LII_ORIGIN_PENDING;
     status = lii_triggers_open(engine, &c->registry, err);
     if (status != LI_OK)
         return status;
     pthread_mutex_lock(&c->registry->changing);
-    status = run_call(c, is_on_call, err);
+    status = run_call(c, err);
     pthread_mutex_unlock(&c->registry->changing);
     if (status != LI_OK)
         return status;
@@ -401,11 +399,11 @@ static li_status make_call(li_engine *engine, const li_trigger_spec *spec, int i
 
 li_status li_trigger_put(li_engine *engine, const li_trigger_spec *spec, li_trigger **trigger, li_error *err)
 {
-    trigger_call c = { .registry = NULL };
+    trigger_call c = { .origin = LII_ORIGIN_OTHER };
     li_status status;
 
     lii_settings_catch_up(engine, 1);
-    status = make_call(engine, spec, 0, &c, err);
+    status = make_call(engine, spec, &c, err);
     if (status == LI_OK && trigger)
         *trigger = c.trigger;
     return c.spec.flags & LI_TRIGGER_DECLARED ? lii_function_note_wiring(engine, c.function, status) : status;
@@ -414,12 +412,12 @@ li_status li_trigger_put(li_engine *engine, const li_trigger_spec *spec, li_trig
 /* The lock keeps processes that start together from giving one ID to different triggers. */
 li_status lii_trigger_declare(li_engine *engine, const li_trigger_spec *spec, li_error *err)
 {
-    trigger_call c = { .registry = NULL };
+    trigger_call c = { .origin = LII_ORIGIN_NUMBERED };
     li_status status = lii_settings_hold(engine, err);
 
     if (status != LI_OK)
         return status;
-    status = make_call(engine, spec, 1, &c, err);
+    status = make_call(engine, spec, &c, err);
     li_settings_unlock(engine);
     return status;
 }

@@ -60,7 +60,7 @@ static int is_of_declaration(const li_trigger *old, const li_store_change *chang
 {
     if (change->is_removal)
         return old && lii_trigger_is_declaration(old);
-    return lii_trigger_row_origin(lii_row_object(change->value)) != LII_ORIGIN_OTHER;
+    return lii_trigger_row_origin(lii_row_object(change->value)) > LII_ORIGIN_PENDING;
 }
 
 static li_status add_change(lii_swap *swap, const li_store_change *change)

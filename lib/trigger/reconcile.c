@@ -20,7 +20,7 @@ static li_trigger *find_pending(lii_triggers *r, const lii_declaration *d)
 {
     li_trigger *t = d->type == LII_WIRING_TRIGGER && d->is_kept ? lii_trigger_find(r, d->key) : NULL;
 
-    return t && !lii_trigger_is_declaration(t) && lii_trigger_content(t) == d->checksum ? t : NULL;
+    return t && t->origin == LII_ORIGIN_PENDING && lii_trigger_content(t) == d->checksum ? t : NULL;
 }
 
 static li_status add_pending_row(void *user, const lii_declaration *d)
@@ -74,7 +74,7 @@ static void choose_ended(trigger_review *v)
         li_trigger *t = v->registry->locked.list[i];
         lii_wiring wiring;
 
-        if (t->origin == LII_ORIGIN_OTHER)
+        if (t->origin <= LII_ORIGIN_PENDING)
             continue;
         wiring = lii_trigger_wiring(t);
         if (!lii_review_ends(v->review, &wiring))
@@ -100,7 +100,7 @@ static li_status end_unread_row(trigger_review *v, const li_store_change *stored
     lii_rows rows;
 
     lii_json_text(lii_json_get(row, "function", LI_Z), function, sizeof function - 1);
-    if (origin == LII_ORIGIN_OTHER || !lii_review_ends(v->review, &wiring))
+    if (origin <= LII_ORIGIN_PENDING || !lii_review_ends(v->review, &wiring))
         return LI_OK;
     lii_rows_init(&rows, v->review->engine);
     lii_trigger_end_row(&rows, stored->key, stored->value);

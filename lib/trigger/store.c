@@ -17,8 +17,9 @@ static li_store_change change_of(const li_trigger *t)
     return change;
 }
 
-static const char *const origin_names[] = { [LII_ORIGIN_OTHER] = "other", [LII_ORIGIN_NAMED] = "named", [LII_ORIGIN_DECLARED] = "declared",
-                                            [LII_ORIGIN_NUMBERED] = "numbered", [LII_ORIGIN_INFERRED] = "numbered" };
+static const char *const origin_names[] = { [LII_ORIGIN_OTHER] = "other", [LII_ORIGIN_PENDING] = "pending", [LII_ORIGIN_NAMED] = "named",
+                                            [LII_ORIGIN_DECLARED] = "declared", [LII_ORIGIN_NUMBERED] = "numbered",
+                                            [LII_ORIGIN_INFERRED] = "numbered" };
 
 /* A key may have any bytes. It is stored beside the options, because those belong to the kind. */
 static void write_unique_key(lii_json_writer *w, li_slice key)
@@ -171,7 +172,7 @@ typedef struct loading {
 
 lii_origin lii_trigger_row_origin(lii_json_value row)
 {
-    for (lii_origin origin = LII_ORIGIN_NAMED; origin <= LII_ORIGIN_NUMBERED; origin++)
+    for (lii_origin origin = LII_ORIGIN_PENDING; origin <= LII_ORIGIN_NUMBERED; origin++)
         if (origin_names[origin] && lii_json_text_is(lii_json_get(row, "origin", LI_Z), origin_names[origin], LI_Z))
             return origin;
     return LII_ORIGIN_OTHER;

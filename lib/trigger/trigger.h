@@ -51,6 +51,7 @@ typedef struct lii_trigger_chain {
 /* Which call has stored a trigger. The last three are declarations. */
 typedef enum lii_origin {
     LII_ORIGIN_OTHER,    /* it is kept */
+    LII_ORIGIN_PENDING,  /* a put with LI_TRIGGER_DECLARED whose function is still open; it is kept */
     LII_ORIGIN_NAMED,    /* a put with LI_TRIGGER_DECLARED in release 0.8 or 0.9; it is kept until a prune */
     LII_ORIGIN_GUESSED,  /* the row has no origin, but its ID is one that li_function_on gives; it is kept */
     LII_ORIGIN_DECLARED, /* a put with LI_TRIGGER_DECLARED */

@@ -193,7 +193,6 @@ START_TEST(test_a_split_trigger_loses_no_event)
     MUST(li_settings_refresh(APP, &rig.err));
     MUST(li_function_on(newer, "job", "s3", "{\"bucket\":\"pics\",\"prefix\":\"in/\"}", &rig.err));
     ck_assert_uint_eq(upload_after_refresh(APP, "pics"), 1);
-    check_contains(watched.log, "another process has replaced");
     restart();
     MUST(li_function_on_upload(APP, "job", "pics", &rig.err));
     ck_assert_uint_eq(upload_after_refresh(newer, "pics"), 1);
@@ -201,29 +200,33 @@ START_TEST(test_a_split_trigger_loses_no_event)
 }
 END_TEST
 
+static void pass_renewals(int n)
+{
+    while (n-- > 0)
+        pass_time(5000);
+}
+
 START_TEST(test_a_restart_of_the_old_version_does_not_undo_a_rename)
 {
-    enum { OPERATOR_REMOVES, OLD_PRUNES, NEW_PRUNES };
+    enum { OLD_ONLY_STARTS, OPERATOR_REMOVES, OLD_PRUNES, NEW_PRUNES };
     li_engine *older = open_process();
 
     restart();
     MUST(li_function_on_upload(APP, "job", "docs", &rig.err));
+    run_what_is_due();
     MUST(li_function_add(older, "old", note_run, NULL, &rig.err));
     MUST(li_function_on_upload(older, "old", "docs", &rig.err));
-    MUST(li_engine_free(older));
-    watched.n_writes = 0;
-    ck_assert_uint_eq(upload_after_refresh(APP, "docs"), 1);
-    ck_assert_int_eq(watched.n_writes, 0);
-    await_runs(1);
-    older = open_process();
     if (_i == OPERATOR_REMOVES)
         MUST(li_trigger_remove(older, "old-s3-1", LI_Z, &rig.err));
-    else
+    else if (_i != OLD_ONLY_STARTS)
         MUST(li_engine_prune(_i == OLD_PRUNES ? older : APP, &rig.err));
     MUST(li_engine_free(older));
-    ck_assert_uint_eq(upload_after_refresh(APP, "docs"), _i == NEW_PRUNES ? 1 : 0);
+    MUST(li_settings_refresh(APP, &rig.err));
+    pass_renewals(1);
+    ck_assert_uint_eq(upload(APP, "docs"), 1);
+    await_runs(1);
     restart();
-    ck_assert_str_eq(trigger_ids(), _i == NEW_PRUNES ? "job-s3-1 " : "");
+    ck_assert_str_eq(trigger_ids(), "job-s3-1 ");
 }
 END_TEST
 
@@ -254,6 +257,7 @@ START_TEST(test_an_old_process_fires_its_own_trigger_and_each_event_once)
 
     on_topic(older, "placed", "");
     on_topic(older, "news", "");
+    MUST(li_engine_step(older, NULL));
     restart();
     on_topic(APP, "paid", "");
     if (_i == 1)
@@ -263,9 +267,10 @@ START_TEST(test_an_old_process_fires_its_own_trigger_and_each_event_once)
     ck_assert_int_eq(publish_after_refresh(older, "placed"), 1);
     ck_assert_int_eq(publish_after_refresh(older, "paid"), 1);
     ck_assert_int_eq(publish_after_refresh(older, "news"), 1);
-    ck_assert_int_eq(publish_after_refresh(APP, "placed"), 0);
     ck_assert_int_eq(publish_after_refresh(APP, "news"), 1);
     MUST(li_engine_free(older));
+    pass_renewals(1);
+    ck_assert_int_eq(publish_after_refresh(APP, "placed"), 0);
     older = open_process();
     on_topic(older, "placed", "");
     ck_assert_int_eq(publish_after_refresh(APP, "placed"), 1);
@@ -331,7 +336,7 @@ START_TEST(test_a_process_that_has_missed_a_change_leaves_one_version_current)
 }
 END_TEST
 
-START_TEST(test_a_prune_revives_the_triggers_that_an_old_version_has_superseded)
+START_TEST(test_a_prune_revives_the_triggers_that_an_old_version_has_ended)
 {
     li_engine *sender = open_process();
     li_engine *older = open_process();
@@ -339,8 +344,8 @@ START_TEST(test_a_prune_revives_the_triggers_that_an_old_version_has_superseded)
     restart();
     on_topic(APP, "paid", "");
     on_topic(older, "placed", "");
+    MUST(li_engine_step(older, NULL));
     MUST(li_engine_free(older));
-    ck_assert_int_eq(publish_after_refresh(APP, "paid"), 1);
     ck_assert_int_eq(publish_after_refresh(sender, "paid"), 0);
     MUST(li_engine_prune(APP, &rig.err));
     ck_assert_int_eq(publish_after_refresh(sender, "paid"), 1);
@@ -354,20 +359,20 @@ static void declare_schedule(const char *expression)
     li_engine *worker = open_process();
 
     MUST(li_function_on_schedule(worker, "job", expression, &rig.err));
+    MUST(li_engine_step(worker, NULL));
     MUST(li_engine_free(worker));
 }
 
-/* The test's clock is hours ahead of the workers', so the second service finds a missed run. */
-START_TEST(test_a_running_service_resumes_a_schedule_after_a_rollback)
+/* The test's clock is hours ahead of the workers', so the rollback finds a missed run. */
+START_TEST(test_a_rollback_resumes_a_schedule)
 {
     declare_schedule("rate(2 hours)");
     declare_schedule("rate(900 days)");
     set_date((int64_t)time(NULL) * 1000 + 3 * HOUR_MS);
     restart();
-    WAIT_UNTIL(li_engine_step(APP, NULL) == LI_OK && strstr(watched.log, "job-schedule-1 does not fire"));
-    await_runs(0);
-    declare_schedule("rate(2 hours)");
+    MUST(li_function_on_schedule(APP, "job", "rate(2 hours)", &rig.err));
     WAIT_UNTIL(li_engine_step(APP, NULL) == LI_OK && rig.n_runs == 1);
+    check_contains(rig.event, "job-schedule-1\"");
 }
 END_TEST
 
@@ -524,13 +529,13 @@ Suite *suite_postgres_wiring(void)
     tcase_add_loop_test(tcase, test_a_process_keeps_its_binding_and_takes_the_settings_of_another, 0, 3);
     tcase_add_loop_test(tcase, test_a_consumer_outlives_that_of_another_process, 0, 3);
     tcase_add_test(tcase, test_a_split_trigger_loses_no_event);
-    tcase_add_loop_test(tcase, test_a_restart_of_the_old_version_does_not_undo_a_rename, 0, 3);
+    tcase_add_loop_test(tcase, test_a_restart_of_the_old_version_does_not_undo_a_rename, 0, 4);
     tcase_add_loop_test(tcase, test_an_old_process_fires_its_own_trigger_and_each_event_once, 0, 2);
     tcase_add_loop_test(tcase, test_a_sender_that_has_stored_nothing_follows_the_triggers, 0, 2);
     tcase_add_test(tcase, test_the_end_of_an_old_web_server_does_not_undo_a_rollout);
     tcase_add_test(tcase, test_a_process_that_has_missed_a_change_leaves_one_version_current);
-    tcase_add_test(tcase, test_a_prune_revives_the_triggers_that_an_old_version_has_superseded);
-    tcase_add_test(tcase, test_a_running_service_resumes_a_schedule_after_a_rollback);
+    tcase_add_test(tcase, test_a_prune_revives_the_triggers_that_an_old_version_has_ended);
+    tcase_add_test(tcase, test_a_rollback_resumes_a_schedule);
     tcase_add_test(tcase, test_a_refused_consumer_leaves_no_function);
     suite_add_tcase(suite, tcase);
     return suite;
