@@ -1,7 +1,8 @@
 /* presence.c - lets the engines of a shared store see which programs run, and what they declare (program.h).
  *
- * Each running engine that declares anything has a row in "program-seen", with its rank and the time of its last
- * renewal. Each rank has a row in LII_PROGRAM_TABLE, with the names and slots of its declarations. Engines with equal
+ * Each running engine that has registered or declared anything has a row in "program-seen", with its rank and the time of its last
+ * renewal. Without declarations its rank is 0, and the row only shows it whether renewals work. Each other rank
+ * has a row in LII_PROGRAM_TABLE, with the names and slots of its declarations. Engines with equal
  * declarations share a rank, so an old process that restarts during a rollout does not become the newest. */
 #include <stdlib.h>
 
@@ -54,6 +55,8 @@ static li_status note_engine(lii_program *p, running_engines *all, const li_stor
         lii_rows_remove(&all->changes, seen_table, row->key);
         return LI_OK;
     }
+    if (rank == 0)
+        return LI_OK;
     all->digest += lii_program_name("%s %llu", row->key.ptr, (unsigned long long)rank);
     if (rank > all->highest_rank)
         all->highest_rank = rank;
@@ -68,6 +71,8 @@ static li_status read_engines(lii_program *p, uint32_t checksum, running_engines
     li_status status;
     lii_rows seen;
 
+    if (!p->id[0]) /* not from the engine's generator, because all processes may have the same seed */
+        snprintf(p->id, sizeof p->id, "%016llx", (unsigned long long)lii_random_system_seed());
     *all = (running_engines){ .digest = 0 };
     lii_table_init(&all->ranks, lii_engine_allocator(p->engine));
     lii_rows_init(&all->changes, p->engine);
@@ -90,9 +95,8 @@ static li_status write_renewal(lii_program *p, lii_rows *changes, li_error *err)
 {
     li_status status;
 
-    if (p->rank != 0)
-        lii_buf_addf(lii_rows_add(changes, seen_table, lii_slice(p->id, LI_Z)), "{\"rank\":%llu,\"seen_ms\":%llu}",
-                     (unsigned long long)p->rank, (unsigned long long)lii_engine_steady_ms(p->engine));
+    lii_buf_addf(lii_rows_add(changes, seen_table, lii_slice(p->id, LI_Z)), "{\"rank\":%llu,\"seen_ms\":%llu}",
+                 (unsigned long long)p->rank, (unsigned long long)lii_engine_steady_ms(p->engine));
     status = lii_rows_write(changes, err);
     if (status != LI_OK)
         return status;
@@ -108,7 +112,7 @@ li_status lii_presence_renew(lii_program *p)
     li_status status = read_engines(p, 0, &all, NULL);
     lii_rows own;
 
-    if (status == LI_OK && (all.digest != p->digest || (p->rank != 0 && !all.has_own_row)))
+    if (status == LI_OK && (all.digest != p->digest || !all.has_own_row))
         atomic_store(&p->is_due, 1);
     forget_engines(&all);
     lii_rows_init(&own, p->engine);
@@ -123,7 +127,7 @@ void lii_presence_leave(lii_program *p)
 {
     li_store_change row = { .table = LII_S(seen_table), .key = lii_slice(p->id, LI_Z), .is_removal = 1 };
 
-    if (p->rank != 0)
+    if (p->renewed_ns != 0)
         lii_store_write(p->engine, &row, 1, NULL);
     p->rank = 0;
     p->renewed_ns = 0;
@@ -205,7 +209,6 @@ static li_status join_with(lii_review *review, const own_list *own)
     return status;
 }
 
-/* The ID is not from the engine's generator, because all processes may have the same seed. */
 li_status lii_presence_join(lii_review *review)
 {
     lii_program *p = review->program;
@@ -214,8 +217,6 @@ li_status lii_presence_join(lii_review *review)
 
     if (!lii_presence_is_needed(p->engine))
         return LI_OK;
-    if (!p->id[0])
-        snprintf(p->id, sizeof p->id, "%016llx", (unsigned long long)lii_random_system_seed());
     lii_buf_init(&own.names, lii_engine_allocator(p->engine));
     status = lii_program_each(p, list_declaration, &own);
     if (status == LI_OK)

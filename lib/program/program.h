@@ -1,6 +1,6 @@
 /* program.h - the declarations of this process, and the rule that decides which stored wiring ends. lib/trigger,
  * lib/mapping and lib/wiring record their declarations here, and wiring/reconcile.c lets each of them review its rows.
- * The guide wiring.md has the rules.
+ * The guide changing-a-program.md has the rules.
  *
  *   declarations.c  has a copy of each declaration, from which it can be restored
  *   presence.c      tells the other engines of a shared store about them, and reads theirs
@@ -46,7 +46,7 @@ typedef struct lii_program {
     lii_timer renewal, late; /* both reconcile if that is due */
     pthread_mutex_t reviewing; /* for the rest; it is taken after the settings lock */
     char id[20];               /* of this engine, among those of a shared store */
-    uint64_t rank;             /* its program's number, followed by 32 bits of checksum; 0: it has no row */
+    uint64_t rank;             /* its program's number, followed by 32 bits of checksum; 0: it declares nothing */
     uint64_t digest;           /* of the other engines that ran when it last reconciled */
     uint64_t renewed_ns;
     uint64_t patient_until_ns; /* until then, it treats no engine as lapsed */
