@@ -275,8 +275,7 @@ class Worker:
         if task.schedule:
             options = json.dumps({"expression": task.schedule, "input": "{}"}).encode()
             slices = [Slice(text, len(text)) for text in (b"schedule", name, name, options)]
-            flags = 0 if self.queue.is_postgres else LI_TRIGGER_DECLARED  # or another program's prune would remove it
-            spec = TriggerSpec(ctypes.sizeof(TriggerSpec), *slices, flags=flags)
+            spec = TriggerSpec(ctypes.sizeof(TriggerSpec), *slices, flags=LI_TRIGGER_DECLARED)
             call(li.li_trigger_put, engine, byref(spec), None)
         else:
             call(li.li_trigger_remove, engine, name, LI_Z, allow=LI_E_NOT_FOUND)
@@ -335,7 +334,7 @@ class Worker:
         for task in self.queue.tasks.values():
             self.register(self.engine, task)
         if not self.queue.is_postgres:
-            call(self.li.li_engine_prune, self.engine)  # in PostgreSQL, that would remove other programs' schedules
+            call(self.li.li_engine_prune, self.engine)  # for the schedules of deleted tasks
             call(self.li.li_sqlite_outbox_attach, self.engine, os.fsencode(self.queue.database), LI_Z)
             call(self.li.li_sqlite_control_listen, self.engine)
         call(self.li.li_engine_start, self.engine, 2)  # these threads store results and notice timeouts

@@ -104,7 +104,8 @@ LI_API void li_engine_abandon(li_engine *engine);
  * While workers run, the library catches SIGPIPE if that has its default action, so a handler's write to a closed socket fails with EPIPE.
  * The signal still ends a child process, and on Linux the process whose main thread raises it.
  * Errors: LI_E_INVALID engine is NULL, n is out of range, or the clock is virtual or cannot wait; LI_E_STATE it is started, stopping or closed;
- *         LI_E_NOMEM threads cannot be made: none is left; LI_E_NOTSUP on WebAssembly. Threads: any. Spec: REL-49. */
+ *         LI_E_NOMEM threads cannot be made: none is left; LI_E_NOTSUP on WebAssembly; the store's, if old wiring cannot be ended (wiring.h).
+ * Threads: any. Spec: REL-49. */
 LI_API li_status li_engine_start(li_engine *engine, uint32_t n_workers, li_error *err);
 
 /* Run a service until SIGTERM or SIGINT, and then do li_engine_shutdown. Call it at the end of main, and li_engine_free after it.
@@ -186,7 +187,7 @@ LI_API int32_t li_engine_is_stopping(const li_engine *engine);
  * li_engine_step runs one timer, which starts at most 32 events. An event loop takes one step each time li_engine_fd is readable.
  * li_engine_run_until_idle steps until nothing is due. It has no bound, so it suits tests and batch programs, but starves an event loop.
  *   n_done  receives the number of steps that ran something; may be NULL
- * Errors: LI_E_MISUSE from inside a handler or callback; LI_E_STATE the engine has threads.
+ * Errors: LI_E_MISUSE from inside a handler or callback; LI_E_STATE the engine has threads; in the first step, the store's (wiring.h).
  * Threads: one at a time. */
 LI_API li_status li_engine_step(li_engine *engine, uint64_t *n_done);
 LI_API li_status li_engine_run_until_idle(li_engine *engine, uint64_t *n_done);

@@ -318,8 +318,8 @@ class engine
     }
 
     /* Limits how many of a function's events run at once, in all processes together. The limit is stored, and stays
-     * until you pass lambdainvoke::unlimited. If it is set before prune, start and run, it is a declaration, which a
-     * prune removes in a run that has not set it. */
+     * until you pass lambdainvoke::unlimited. If it is set before prune, start and run, it is a declaration, which
+     * ends when the program no longer sets it. */
     void limit(std::string_view name, int64_t at_once)
     {
         if (at_once < 1)
@@ -357,8 +357,8 @@ class engine
     }
 
     /* Creates or changes a recurring job, such as "rate(5 minutes)" or "cron(0 3 * * ? *)". The schedule is stored until
-     * unschedule removes it. A call before prune, start and run is a declaration: repeat it at each start, or a prune
-     * removes the schedule. The handler gets the options' payload; for AWS's scheduled event, use
+     * unschedule removes it. A call before prune, start and run is a declaration: repeat it at each start, or the
+     * schedule ends. The handler gets the options' payload; for AWS's scheduled event, use
      * function_handle::on_schedule. */
     void schedule(std::string_view name, std::string_view expression, const schedule_options &options = {})
     {
@@ -391,8 +391,7 @@ class engine
         return status == LI_OK;
     }
 
-    /* Removes the stored triggers, mappings, schedules and settings that this run has not declared (li_engine_prune).
-     * Call it after all declarations: with SQLite at each start, and with PostgreSQL once after a rollout. */
+    /* Ends the wiring that the program no longer declares, without waiting for the first run (li_engine_prune). */
     void prune()
     {
         internal::checked(li_engine_prune, get());

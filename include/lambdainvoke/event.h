@@ -143,7 +143,7 @@ typedef struct li_event_config_info {
 
 /* put replaces the whole config of (function, qualifier), update merges, get reads, remove ends it. It is read at each
  * attempt (INV-213) and looked up by the qualifier that the caller of the event used (INV-214).
- * li_engine_prune keeps what these calls set, so a program declares its config with li_function_configure.
+ * What these calls set is kept, so a program declares its config with li_function_configure.
  *   name       any form of INV-120; qualifier may be (NULL, 0)
  *   info       out, may be NULL
  * Errors: LI_E_VALIDATION ranges, ARN; LI_E_INVALID nothing set, self as destination, unknown or wrong destination (detail);

@@ -142,7 +142,8 @@ LI_API li_status li_handler_register(li_engine *engine, const char *symbol, size
  * Threads: any. */
 LI_API int32_t li_handler_is_there(li_engine *engine, const char *binding, size_t binding_len);
 
-/* Remove a function, with its versions, aliases, event configs and permissions. Waiting events still end (INV-226), by the
+/* Remove a function, with its versions, aliases, event configs, permissions and declared wiring (wiring.h).
+ * Waiting events still end (INV-226), by the
  * config that they had; until then the function counts for limits.functions. Running invocations finish. What handles need of it
  * stays in memory until the engine is freed, or the name is registered again.
  *   name  name or unqualified ARN
@@ -179,7 +180,7 @@ LI_API li_status li_function_annotate(li_engine *engine, const char *name, size_
 LI_API li_status li_function_get_annotations(li_engine *engine, const char *name, size_t name_len,
                                              void (*told)(void *user, const char *json, size_t len), void *user, li_error *err);
 
-/* Set a function's reserved concurrency to n >= 0, or remove it with LI_UNRESERVED. li_engine_prune keeps it, so a program declares its
+/* Set a function's reserved concurrency to n >= 0, or remove it with LI_UNRESERVED. It is kept, so a program declares its
  * limit with li_function_set_option. At 0, the events of a stored engine or a job queue wait, and those of other engines fail.
  *   name  name or unqualified ARN
  * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION qualified name, or the unreserved pool would fall under its minimum.

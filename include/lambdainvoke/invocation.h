@@ -162,7 +162,7 @@ LI_API void li_invocation_release(li_invocation *invocation);
  *   invocation  out; NULL if none came in time (LI_OK)
  * The call takes the event from the queue on this thread, so it may wait for a database even if wait_ms is 0.
  * Errors: LI_E_NOT_FOUND; LI_E_INVALID the function is not in poll mode; LI_E_CLOSED the engine is stopping; LI_E_MISUSE waiting inside
- * a handler. Threads: any number. Spec: INV-401, INV-402 in process. */
+ * a handler; in the first call, the store's (wiring.h). Threads: any number. Spec: INV-401, INV-402 in process. */
 LI_API li_status li_next(li_engine *engine, const char *name, size_t name_len, uint64_t wait_ms,
                          li_invocation **invocation);
 

@@ -174,8 +174,7 @@ class schedule_options
         unique_key_ = std::move(key);
         return *this;
     }
-    /* Makes engine::prune leave the schedule alone. A customer's schedule needs this in a process that only sends, and
-     * so never calls prune, start or run. */
+    /* Keeps the schedule until it is removed, although the program sets it before it runs and does not repeat the call. */
     schedule_options &keep() noexcept
     {
         is_kept_ = true;

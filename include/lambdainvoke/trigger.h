@@ -22,8 +22,8 @@ extern "C" {
  * Spec: TRG-20, 194, 195, 198. */
 enum { LI_TRIGGER_BY_FORM = 1 };
 
-/* A flag for li_trigger_put: the program makes this call at each start, so li_engine_prune removes the trigger in a run that has not.
- * A put at run time, after the engine's first start, step, li_next or prune, is no declaration, and its trigger stays. */
+/* A flag for li_trigger_put: the program makes this call at each start, so the trigger ends when it no longer does (wiring.h). The put must
+ * come between its function's registration and the engine's first start, step, li_next or prune. Otherwise the trigger is kept. */
 enum { LI_TRIGGER_DECLARED = 2 };
 
 typedef struct li_trigger_spec {
@@ -44,6 +44,7 @@ typedef struct li_trigger_spec {
 LI_API li_status li_trigger_spec_init(li_trigger_spec *spec, size_t size);
 
 /* Add a trigger. A rate schedule first runs one period from now (TRG-150).
+ * While the program starts, a call without an ID returns the equal trigger that an earlier start has stored, and adds no second one.
  *   trigger  receives a handle that is valid until the trigger is removed or updated; may be NULL
  * Errors: LI_E_INVALID the kind is unknown or needs an event source mapping, an option is invalid, or the filters overlap those of another
  *         trigger of the bucket (TRG-31); LI_E_NOT_FOUND the function or the time zone does not exist; LI_E_CONFLICT the ID is in use;
@@ -59,7 +60,8 @@ LI_API li_status li_trigger_add(li_engine *engine, const li_trigger_spec *spec, 
  * and disabling remain in effect.
  *   spec     its id is required, and its flags must be 0 or LI_TRIGGER_DECLARED
  *   trigger  receives a handle that is valid until the trigger is removed or changed; may be NULL
- * Errors: those of li_trigger_add, except that an existing ID is allowed; LI_E_INVALID the ID is missing. After an error, nothing has changed.
+ * Errors: those of li_trigger_add, except that an existing ID is allowed; LI_E_INVALID the ID is missing; LI_E_CONFLICT it is a second,
+ *         different declaration of a schedule whose ID is the function's name. After an error, nothing has changed.
  * Threads: any. Spec: TRG-1, TRG-163, REL-20. */
 LI_API li_status li_trigger_put(li_engine *engine, const li_trigger_spec *spec, li_trigger **trigger, li_error *err);
 

@@ -2,9 +2,10 @@
  *
  * These calls are short forms of those in function.h, local_queue.h, trigger.h and mapping.h, and have their errors too.
  * All strings end in NUL, and are copied. A name that does not exist gives LI_E_NOT_FOUND, with the names that do. Any
- * thread may call them. With a persistent store, they are declarations: make them at each start, and use
- * li_engine_prune to remove those that the program no longer makes. A variable or a setting that is set at run time is
- * no declaration. Run time begins with the engine's first start, step, li_next or prune. */
+ * thread may call them. With a persistent store, they are declarations: make them at each start, and those that the
+ * program no longer makes end when it runs. A variable or a setting is declared only between its function's registration
+ * and the engine's first start, step, li_next or prune. Otherwise it is kept. The guide changing-a-program.md has the
+ * rules. */
 #ifndef LAMBDAINVOKE_WIRING_H
 #define LAMBDAINVOKE_WIRING_H
 
@@ -89,10 +90,8 @@ LI_API li_status li_function_on_stream(li_engine *engine, const char *function, 
 /* Give a function a trigger of any kind in lambdainvoke-triggers(7). This calls li_services_add. The trigger's ID is
  * FUNCTION-KIND-N, where N counts these calls from 1. After an edit, the stored ID may have a higher number.
  *
- * A stored trigger with the same function, kind and options keeps its ID and its progress. Once the engine runs or is
- * freed, the Nth call supersedes the trigger of an earlier run's Nth call, which then fires only in the processes that
- * have declared it. From the first call for a function and a kind, this process fires none of their triggers from earlier
- * runs until it declares them too. The call replaces an undeclared trigger of any function if the two conflict.
+ * A stored or ended trigger with the same function, kind and options keeps its ID, its state and its progress. The
+ * call ends another declaration of any function if the two conflict, unless this process has made that too.
  *   options  a JSON object. For "s3", the events are s3:ObjectCreated:* unless it names others */
 LI_API li_status li_function_on(li_engine *engine, const char *function, const char *kind, const char *options,
                                 li_error *err);
@@ -105,14 +104,12 @@ LI_API li_status li_function_on_schedule(li_engine *engine, const char *function
                                          li_error *err);
 LI_API li_status li_function_on_http(li_engine *engine, const char *function, const char *route, li_error *err);
 
-/* Remove the triggers, mappings, environment variables and settings that the calls above have stored, and that this
- * engine has not declared. Each removal is logged as a warning. Call it after all declarations have returned, and
- * before the engine runs. With SQLite, call it at each start. With PostgreSQL, call it once after a rollout, from a
- * program that declares all of the database's wiring.
+/* End the wiring that this program no longer declares, without waiting for the engine's first run. Each removal is
+ * logged as a warning. Call it after all declarations have returned. It is optional, and safe at each start.
  *
- * Functions, queues, streams and topics stay, with their jobs and messages. So do pauses, and whatever other calls or
- * an operator have created or set, and the schedules and settings that any run has made at run time. An engine's first
- * prune counts all calls before it as declarations. The guide job-queue-reference.md has the rules.
+ * The schedules and settings of functions that were registered after the first run become declarations now. It also
+ * ends the undeclared schedules and settings that release 0.8 or 0.9 has stored. If the store is not shared, it ends the
+ * declared triggers, mappings and limits of functions that are not registered. Kept wiring, checkpoints and jobs stay.
  * Errors: those of the store; LI_E_NOMEM. Some removals may have been made then, and the next call makes the rest. */
 LI_API li_status li_engine_prune(li_engine *engine, li_error *err);
 

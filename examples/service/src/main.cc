@@ -19,7 +19,6 @@ int main()
 try {
     auto shop = lambdainvoke::open_jobs(li_part_sqlite(), "shop.db", li_logger_stderr());
     wire_shop(shop, write_mail);
-    shop.prune(); /* removes the wiring that only earlier versions have declared */
     shop.start(4);
 
     const auto orders = shop.queue("orders");

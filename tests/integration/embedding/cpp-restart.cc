@@ -110,7 +110,7 @@ static void a_stream_is_stored()
     }
 }
 
-static void only_a_repeated_default_id_is_warned_of()
+static void only_a_repeated_default_id_is_refused()
 {
     for (int run = 0; run < 2; run++) {
         engine jobs = open_file("schedules");
@@ -120,8 +120,12 @@ static void only_a_repeated_default_id_is_warned_of()
             jobs.schedule("f", rate, schedule_options().id("chosen"));
         }
         assert(logged.empty());
-        jobs.schedule("f", "rate(7 days)");
-        assert(was_logged("a second schedule has replaced the first"));
+        try {
+            jobs.schedule("f", "rate(7 days)");
+        } catch (const error &failure) {
+            logged += failure.what();
+        }
+        assert(was_logged("give the second schedule its own ID"));
     }
 }
 
@@ -146,7 +150,7 @@ try {
     a_stream_is_stored();
     for (const char *call : { "news", "bus", "upload" })
         a_refused_event_is_an_error(call);
-    only_a_repeated_default_id_is_warned_of();
+    only_a_repeated_default_id_is_refused();
     a_prune_logs_the_jobs_of_an_old_name();
     std::cout << "events survive a kill, and other losses are warned of\n";
 } catch (const std::exception &failure) {
