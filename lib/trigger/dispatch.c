@@ -358,7 +358,7 @@ static void tell_bus(lii_occasion *o)
     int64_t is_on = 0;
     li_status status;
 
-    if (o->occurrence.kind != &lii_s3_kind || li_config_get(o->engine, "s3.event_bridge", &is_on) != LI_OK || !is_on ||
+    if (strcmp(o->occurrence.kind->name, "s3") != 0 || li_config_get(o->engine, "s3.event_bridge", &is_on) != LI_OK || !is_on ||
         lii_kind_known(o->engine, LII_S("events"), &events, NULL) != LI_OK)
         return;
     part_begin(o);

@@ -500,7 +500,7 @@ static void finish_run(li_trigger *t, grid_run run)
     if (run.at_ms)
         lii_last_run_store(t, run.last_ms);
     if (run.is_last && lii_firing_of(t)->is_deleted_after)
-        li_trigger_remove(t->engine, t->id, LI_Z, NULL);
+        lii_triggers_bare(t->engine)->remove(t->engine, t->id, LI_Z, NULL);
     lii_trigger_release(t);
 }
 

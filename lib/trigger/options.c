@@ -271,7 +271,7 @@ li_status lii_trigger_make(li_engine *engine, const lii_trigger_kind *kind, li_s
 
 static li_status check_unique_key(const lii_trigger_kind *kind, li_slice key, li_error *err)
 {
-    if (kind != &lii_schedule_kind)
+    if (strcmp(kind->name, "schedule") != 0)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_TRIGGER_OPTIONS, "unique_key",
                          "only a trigger of the kind schedule can have a unique key, but this one is of the kind %s", kind->name);
     if (key.len < 1 || key.len > LI_IDEMPOTENCY_KEY_MAX)

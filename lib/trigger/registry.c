@@ -264,6 +264,7 @@ static void *registry_make(li_engine *engine)
     r->timer.user = r;
     r->timer.is_passive = 1;
     r->program = program;
+    r->remove = li_trigger_remove;
     lii_table_init(&r->locked.by_id, allocator);
     lii_table_init(&r->locked.by_source, allocator);
     lii_table_init(&r->locked.by_place, allocator);

@@ -170,6 +170,7 @@ struct lii_triggers {
     int are_routes_open;         /* see li_private_routes_open */
     atomic_ullong n_changes;     /* grows under locked.lock whenever the set of triggers changes */
     int (*_Atomic role_allows)(const li_trigger *t); /* the part's; NULL: it is not there */
+    li_status (*remove)(li_engine *engine, const char *id, size_t id_len, li_error *err); /* li_trigger_remove, for a finished schedule */
     li_trigger_heard heard;      /* of li_trigger_listen; NULL: none */
     void *heard_user;
     _Atomic(lii_resolver) resolve;   /* finds local topics and event buses; NULL without li_services_add */
@@ -287,7 +288,7 @@ li_trigger *lii_trigger_retain_named(lii_triggers *r, li_slice id);  /* lii_trig
 li_trigger *lii_trigger_find_added(lii_triggers *r, const lii_trigger_kind *kind, const li_trigger_spec *spec);
 
 /* ---- wiring.c */
-uint64_t lii_trigger_row_name(const char *id, lii_json_value row);
+uint64_t lii_trigger_name_of(const char *id, lii_origin origin, uint32_t declared); /* see program.h */
 lii_wiring lii_trigger_wiring(const li_trigger *t);
 uint32_t lii_trigger_content(const li_trigger *t);                   /* the checksum of its declaration */
 int lii_trigger_is_own(const li_trigger *t);                         /* this process has declared it */
@@ -318,6 +319,7 @@ li_status lii_triggers_put(li_engine *engine, const lii_trigger_kind *kind, cons
 li_status lii_trigger_store(li_trigger *t, int is_enabled, li_error *err);
 li_status lii_trigger_store_with(const li_trigger *t, int is_enabled, const li_store_change *more, li_error *err);   /* NULL: none */
 void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origin, lii_buf *row);
+uint64_t lii_trigger_row_name(const char *id, lii_json_value row);
 lii_origin lii_trigger_row_origin(lii_json_value row);               /* never a guess */
 li_status lii_trigger_unstore(const li_trigger *t, li_error *err);
 /* Call take for each stored row, in no order; it owns the trigger then, whose sequence and times are as they were.

@@ -4,7 +4,7 @@
 #include "trigger/swap.h"
 
 /* A put keeps its name when it is edited, and an `on` call does not. */
-static uint64_t name_of_trigger(const char *id, lii_origin origin, uint32_t declared)
+uint64_t lii_trigger_name_of(const char *id, lii_origin origin, uint32_t declared)
 {
     if (origin < LII_ORIGIN_NUMBERED)
         return lii_program_name("trigger %s", id);
@@ -13,7 +13,7 @@ static uint64_t name_of_trigger(const char *id, lii_origin origin, uint32_t decl
 
 uint64_t lii_trigger_row_name(const char *id, lii_json_value row)
 {
-    return name_of_trigger(id, lii_trigger_row_origin(row), (uint32_t)lii_row_u64(row, "declared"));
+    return lii_trigger_name_of(id, lii_trigger_row_origin(row), (uint32_t)lii_row_u64(row, "declared"));
 }
 
 /* The slot of a rule is its bus, so that a renamed rule is an edit. The ARN of a schedule contains its name. */
@@ -23,7 +23,7 @@ lii_wiring lii_trigger_wiring(const li_trigger *t)
     li_slice bus = lii_option_text(t, "bus");
     li_slice source = bus.len > 0 && !lii_firing_of(t) ? bus : lii_slice(t->source_arn, LI_Z);
 
-    w.name = name_of_trigger(t->id, t->origin, t->declared);
+    w.name = lii_trigger_name_of(t->id, t->origin, t->declared);
     w.slot = w.name;
     if (t->origin >= LII_ORIGIN_NUMBERED)
         w.slot = lii_program_name("calls %s %s %.*s", t->function.ptr, t->kind->name, (int)source.len, source.ptr);
@@ -37,7 +37,7 @@ uint32_t lii_trigger_content(const li_trigger *t)
 
 int lii_trigger_is_own(const li_trigger *t)
 {
-    return lii_program_declares(t->engine, name_of_trigger(t->id, t->origin, t->declared));
+    return lii_program_declares(t->engine, lii_trigger_name_of(t->id, t->origin, t->declared));
 }
 
 int lii_trigger_is_outdated(const li_trigger *t)
@@ -54,7 +54,7 @@ int lii_schedule_runs_here(const li_trigger *t)
 {
     if (!lii_trigger_is_declaration(t) || !lii_firing_of(t))
         return 1;
-    return lii_program_runs(t->engine, t->function.ptr, name_of_trigger(t->id, t->origin, t->declared));
+    return lii_program_runs(t->engine, t->function.ptr, lii_trigger_name_of(t->id, t->origin, t->declared));
 }
 
 /* ---- conflicts */
