@@ -1,7 +1,7 @@
 /* open.c - li_engine_new: an engine, and the registries above it that keep what they have in its store. */
 #include "mapping/mapping.h"
-#include "trigger/declare.h"
-#include "trigger/trigger.h"
+#include "trigger/change/change.h"
+#include "trigger/change/declare.h"
 #include "wiring/wiring.h"
 
 static const lii_stored stored[] = {

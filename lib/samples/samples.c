@@ -10,7 +10,7 @@
 #include "base/slice.h"
 #include "json/scan.h"
 #include "json/write.h"
-#include "trigger/template.h"
+#include "trigger/form/template.h"
 
 enum { COUNT_MAX = 10000, NAME_MAX_LEN = 64 };
 

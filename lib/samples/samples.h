@@ -4,7 +4,7 @@
  * no locks: a sample is made of its row and of what the caller gives. Its callers are the public functions of samples,
  * from any thread.
  *
- * Templates (trigger/template.h) are JSON, written as JSON by way of J(…). In them stand
+ * Templates (trigger/form/template.h) are JSON, written as JSON by way of J(…). In them stand
  *   ${NAME}          a parameter of the row
  *   ${=PART}, ${PART}  a part of the row as a JSON value, or as a text that holds JSON
  *   ${NAME+}         in a repeated part: the parameter's digits plus the number of the record

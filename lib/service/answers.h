@@ -2,7 +2,7 @@
 #ifndef LII_SERVICE_ANSWERS_H
 #define LII_SERVICE_ANSWERS_H
 
-#include "trigger/trigger.h"
+#include "trigger/services.h"
 
 /* All as lii_kind_code.answer. */
 #define LII_ANSWER(name) \

@@ -3,7 +3,7 @@
 #ifndef LII_SERVICE_AUTHORIZER_H
 #define LII_SERVICE_AUTHORIZER_H
 
-#include "trigger/trigger.h"
+#include "trigger/services.h"
 
 extern const lii_trigger_kind lii_authorizer_kind;
 

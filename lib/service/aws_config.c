@@ -1,6 +1,6 @@
 /* aws_config.c - Config rules: told of changes of their resources, or fired by the clock, or both (TRG-81). */
-#include "trigger/firing.h"
-#include "trigger/trigger.h"
+#include "trigger/schedule/schedule.h"
+#include "trigger/services.h"
 
 static const lii_field fields[] = {
     { .name = "ruleName", .label = "Rule name", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 128, .pattern = ".+" },

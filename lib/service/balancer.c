@@ -4,7 +4,7 @@
 #include "base/glob.h"
 #include "service/http_write.h"
 #include "service/quotas.h"
-#include "trigger/firing.h"
+#include "trigger/schedule/schedule.h"
 
 /* ---- events */
 

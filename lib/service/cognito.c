@@ -1,7 +1,7 @@
 /* cognito.c - user pools: five seconds, three tries, and the answer is the event with its response filled in (TRG-114..117). */
 #include <stdio.h>
 
-#include "trigger/trigger.h"
+#include "trigger/services.h"
 
 /* Names of triggers, and what the sources of their events begin with. */
 static const struct pool_trigger {

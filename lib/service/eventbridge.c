@@ -4,6 +4,7 @@
 #include "base/time.h"
 #include "service/eventbridge_bus.h"
 #include "service/quotas.h"
+#include "trigger/services.h"
 
 enum { PATTERN_MAX = 4096, INPUT_MAX = 8192 };
 

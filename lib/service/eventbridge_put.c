@@ -4,7 +4,7 @@
 #include "schedule/next.h"
 #include "service/eventbridge_bus.h"
 #include "service/quotas.h"
-#include "trigger/forward.h"
+#include "trigger/delivery/forward.h"
 
 enum { TEXT_MAX = 256, DEPTH = 1000 };
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/random.h"
+#include "trigger/services.h"
 
 #define EVENT_VERSION "1.2"      /* of December 2026 */
 

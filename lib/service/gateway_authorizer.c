@@ -5,7 +5,7 @@
 #include "service/gateway.h"
 #include "service/http_write.h"
 #include "service/iam.h"
-#include "trigger/dispatch.h"
+#include "trigger/delivery/dispatch.h"
 
 static void refuse(li_trigger *t, lii_occasion *occasion, lii_gateway_error error)
 {

@@ -4,7 +4,7 @@
 
 #include "base/percent.h"
 #include "service/gateway.h"
-#include "trigger/dispatch.h"
+#include "trigger/delivery/dispatch.h"
 
 typedef struct mapping {
     int adds, removes;

@@ -4,7 +4,7 @@
 
 #include "base/private.h"
 #include "service/gateway.h"
-#include "trigger/dispatch.h"
+#include "trigger/delivery/dispatch.h"
 
 /* A preflight has no credentials. Only a Lambda authorizer that needs none may let it pass. */
 static int refuses_preflight(const li_trigger *t, const lii_occurrence *o)

@@ -5,7 +5,7 @@
 #include "service/gateway.h"
 #include "service/http_write.h"
 #include "service/json_schema.h"
-#include "trigger/dispatch.h"
+#include "trigger/delivery/dispatch.h"
 
 void lii_gateway_finish(li_trigger *t, lii_occasion *occasion)
 {

@@ -10,7 +10,7 @@
 #include "base/utf8.h"
 #include "service/gateway.h"
 #include "service/http_write.h"
-#include "trigger/dispatch.h"
+#include "trigger/delivery/dispatch.h"
 
 enum { HEADERS_MAX = 32, EXCERPT_SIZE = 400 };
 

@@ -9,7 +9,7 @@
 #include "service/answers.h"
 #include "service/gateway.h"
 #include "service/vtl/vtl.h"
-#include "trigger/dispatch.h"
+#include "trigger/delivery/dispatch.h"
 
 static li_status keep_handshake(lii_occurrence *o, lii_buf *texts, lii_buf *target)
 {

@@ -4,7 +4,7 @@
 
 #include <lambdainvoke/services.h>
 
-#include "trigger/trigger.h"
+#include "trigger/services.h"
 
 enum { LII_HTTP_HEADERS = 128 };
 

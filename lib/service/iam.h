@@ -3,7 +3,7 @@
 #define LII_SERVICE_IAM_H
 
 #include "iam/evaluate.h"
-#include "trigger/trigger.h"
+#include "trigger/services.h"
 
 /* 1 allowed, 0 denied, -1: it is no policy. What denies counts more than what allows; conditions are not looked at. */
 int lii_iam_allows(lii_json_value policy, li_slice action, li_slice resource);

@@ -3,7 +3,7 @@
 #ifndef LII_SERVICE_LATE_ANSWER_H
 #define LII_SERVICE_LATE_ANSWER_H
 
-#include "trigger/trigger.h"
+#include "trigger/services.h"
 
 /* First in an operation of a kind's own. */
 typedef struct lii_later {

@@ -1,6 +1,6 @@
 /* rows_polled.c - sources that an event source mapping polls: no triggers, but rows of the same table, so that front ends
  * find all kinds in one place (TRG-193, 209). Their limits yield to those of mappings. */
-#include "trigger/trigger.h"
+#include "trigger/services.h"
 
 #define BATCH(standard_text, most) \
     { .name = "batchSize", .label = "Batch size", .type = LII_FIELD_INTEGER, .standard = standard_text, .min = 1, .max = most }

@@ -2,7 +2,7 @@
 #include "service/secrets.h"
 
 #include "base/slice.h"
-#include "trigger/firing.h"
+#include "trigger/schedule/schedule.h"
 
 enum { TOKEN_MIN = 32, TOKEN_MAX = 64, HOURS_MIN = 4 };
 #define DAY_MS UINT64_C(86400000)

@@ -2,7 +2,7 @@
 #include <strings.h>
 
 #include "base/os.h"
-#include "trigger/trigger.h"
+#include "trigger/services.h"
 
 /* A recipient of a rule is an address, a domain, or .domain for its subdomains. */
 static int takes(const char *rule, size_t n, const char *address, size_t len)

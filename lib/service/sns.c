@@ -9,7 +9,7 @@
 #include "base/format/names.h"
 #include "base/time.h"
 #include "service/sns.h"
-#include "trigger/forward.h"
+#include "trigger/delivery/forward.h"
 #include "trigger/services.h"
 
 enum { ATTRIBUTES_MAX = 64, RAW_ATTRIBUTES_MAX = 10, FIFO_ID_MAX = 128, POLICY_MAX = 262144 };

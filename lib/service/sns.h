@@ -2,7 +2,7 @@
 #ifndef LII_SERVICE_SNS_H
 #define LII_SERVICE_SNS_H
 
-#include "trigger/trigger.h"
+#include "trigger/services.h"
 
 extern const lii_trigger_kind lii_sns_kind;
 

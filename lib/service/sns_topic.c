@@ -15,7 +15,7 @@
 #include "base/options.h"
 #include "base/sha256.h"
 #include "service/sns.h"
-#include "trigger/forward.h"
+#include "trigger/delivery/forward.h"
 
 enum { TOPIC_NAME_MAX = 256, ARN_SIZE = TOPIC_NAME_MAX + 200, ANNOTATIONS_MAX = 65536, TOPICS_MAX = 100000 };
 enum { DEDUP_INTERVAL_MS = 300000, DEDUPS_MAX = 1000000, SEQUENCES_PER_MS = 1000 };

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "service/quotas.h"
-#include "trigger/trigger.h"
+#include "trigger/services.h"
 
 static void build(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
 {

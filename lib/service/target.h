@@ -2,8 +2,8 @@
 #ifndef LII_SERVICE_TARGET_H
 #define LII_SERVICE_TARGET_H
 
-#include "trigger/firing.h"
-#include "trigger/forward.h"
+#include "trigger/delivery/forward.h"
+#include "trigger/schedule/schedule.h"
 
 /* First in the state of a trigger of these kinds. */
 typedef struct lii_service_target {

@@ -2,7 +2,7 @@
 #include "service/target_input.h"
 
 #include "base/slice.h"
-#include "trigger/trigger.h"
+#include "trigger/services.h"
 
 enum { DEPTH = 128, NAME_MAX_LEN = 256, MAP_MAX = 100 };
 

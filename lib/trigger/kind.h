@@ -5,8 +5,8 @@
 
 #include "base/buf.h"
 #include "json/scan.h"
-#include "trigger/form.h"
-#include "trigger/template.h"
+#include "trigger/form/fields.h"
+#include "trigger/form/template.h"
 
 typedef struct lii_trigger_kind lii_trigger_kind;
 typedef struct lii_occurrence lii_occurrence;

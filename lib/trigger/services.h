@@ -5,9 +5,9 @@
 #define LII_TRIGGER_SERVICES_H
 
 #include "schedule/next.h"
-#include "trigger/by_form.h"
-#include "trigger/firing.h"
-#include "trigger/trigger.h"
+#include "trigger/form/by_form.h"
+#include "trigger/kinds/kinds.h"
+#include "trigger/schedule/schedule.h"
 
 typedef struct lii_trigger_kinds {
     size_t n;

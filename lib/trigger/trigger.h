@@ -1,17 +1,23 @@
-/* trigger.h - what the files of this room share: the row of a kind, the stored trigger, what happened, a delivery.
+/* trigger.h - the types that all of lib/trigger shares: a trigger, the registry of an engine's triggers, and a source event.
  *
- * This room makes events of what happens at a service. It owns the triggers of an engine and what is on its way from
- * them. Each service is a kind: a row that says what its options and events look like, and code for what only this
- * service does. Three kinds are here, the others are in lib/service.
+ * Each service is a kind: a row that describes its options and events, and code for its own rules. Three kinds are here, and the others
+ * in lib/service. A source event is an occurrence. It is read and checked, finds the triggers that match, and becomes an event for each.
  *
- * What happened is an occurrence. It is read and checked (occur.c), finds the triggers that match (dispatch.c), and
- * becomes an event for each of them (deliver.c); what the service makes of the function's answer goes back to who told
- * of the occurrence (react.c). Triggers of schedules fire by themselves (firing.c).
+ * Each folder has a header with its name, and uses only the folders below it in this list:
  *
- * A trigger is made from its options, written to the store, and then seen: it is in the list. It can be disabled there.
- * When it has left the list, it lives until its last delivery has ended.
+ *   kinds/     S3, schedules and custom triggers
+ *   change/    adds, updates, declares, stores and removes triggers
+ *   schedule/  fires the triggers that run by the clock
+ *   delivery/  takes an occurrence to its functions and other targets, and their response back
+ *   policy/    the resource policies of functions
+ *   registry/  finds triggers by ID, source, place and content
+ *   form/      validates options, makes a trigger of them, and fills templates
  *
- * What the store has is read at the engine's first step, when somebody asks for triggers, and again when kinds are added.
+ * open.c and kinds.c put them together. Any folder may ask those two for the registry or a kind, because the first such call creates the
+ * registry. The store is read at the engine's first step, when somebody asks for triggers, and again when kinds are added.
+ *
+ * A trigger is made from its options, written to the store, and then listed. When it has left the list, it lives until its last delivery
+ * has ended.
  *
  * The registry has three locks, taken in this order: changing, for one change with its write to the store; loading, while
  * triggers are read from the store; locked.lock, for a look at the triggers. All of them come before the engine's. No
@@ -24,6 +30,8 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+
+#include <lambdainvoke/schedule.h>
 
 #include "base/buf.h"
 #include "base/error.h"
@@ -108,24 +116,32 @@ static inline int lii_trigger_is_declaration(const li_trigger *t)
     return t->origin >= LII_ORIGIN_DECLARED;
 }
 
-int lii_trigger_is_outdated(const li_trigger *t); /* see lii_program_skips */
-
-/* Whether it gets source events. The caller holds the registry lock. */
-static inline int lii_trigger_fires(const li_trigger *t)
-{
-    return t->is_enabled && !(atomic_load(&t->program->has_outdated) && lii_trigger_is_outdated(t));
-}
-
 /* What log lines about the trigger begin with. */
 static inline const char *lii_trigger_label(const li_trigger *t)
 {
     return t->function.len > 0 ? t->journal_name : t->kind->label;
 }
 
-/* Options by name; an absent one is {NULL, 0}, 0 or type NONE unless the form has a default. */
-li_slice lii_option_text(const li_trigger *t, const char *name);
-int64_t lii_option_number(const li_trigger *t, const char *name);
-lii_json_value lii_option_json(const li_trigger *t, const char *name);
+/* In the state of a trigger; what changes is guarded by the registry's lock. */
+typedef struct lii_firing {
+    li_schedule *schedule;    /* NULL: none */
+    uint64_t period_ms;       /* without a schedule: it fires every so many ms; 0: it does not fire by the clock */
+    uint64_t base_ms;         /* what a rate counts from */
+    uint64_t next_ms;         /* the grid's next time, as a date */
+    uint64_t done_ms;         /* the grid's times up to this date have run, or are skipped */
+    struct lii_open_run *newest_open; /* of the runs that wait in memory; NULL: none */
+    int32_t has_next;         /* 0: the grid has no more times */
+    int32_t is_unchecked;     /* 1: the store may know of a later run than done_ms */
+    int32_t is_refused;       /* 1: the queue has refused its last run, which is logged */
+    int32_t has_missed_option; /* 0: the setting schedule.missed_once counts instead of makes_up_one */
+    uint64_t window_ms;       /* a firing comes anywhere in it, from the grid's time on; 0: at the grid's time */
+    int32_t keeps_base;       /* 1: counted from the trigger's creation (Scheduler); 0: from each enabling (rules) */
+    int32_t makes_up_one;     /* 1: what was missed is made up for by one firing; 0: not at all */
+    int32_t is_deleted_after; /* 1: the trigger goes when its last firing has been delivered */
+    int32_t has_start;        /* 1: a rate counts from a whole second of the options */
+    int32_t starts_now;       /* 1: it fires when it is started, too, whatever its grid; not when the store brings it back */
+    int32_t is_created;       /* 1: its next start belongs to its creation, however long the store has taken */
+} lii_firing;
 
 /* The registry of an engine. */
 typedef struct lii_trigger_delivery lii_trigger_delivery;
@@ -197,15 +213,6 @@ struct lii_occurrence {
     int32_t caller_retries;      /* of li_trigger_publish: an event that the queue cannot take now is reported, not retried */
 };
 
-/* Write the "Root=..." of a trace header that all invocations of a source event can share. */
-void lii_occurrence_root(const lii_occurrence *o, char out[48]);
-enum { LII_TRACE_ROOM = 512 };
-/* The trace header that the targets of a source event get: that of the running handler, or else that of the SNS message or the PutEvents
- * entry. It is empty if there is none, and may point into room. */
-li_slice lii_occurrence_trace(const lii_occurrence *o, char room[LII_TRACE_ROOM]);
-/* Members by name; dots go down. */
-lii_json_value lii_occurrence_get(const lii_occurrence *o, const char *path);
-
 /* What the service answers to its own client. headers are pairs of texts that end in NUL. */
 struct lii_reaction {
     int32_t status;              /* as HTTP has it; 202: accepted */
@@ -216,17 +223,13 @@ struct lii_reaction {
     lii_buf body;
     char malformed[200];         /* what is wrong with the function's response, for the log; "": nothing */
 };
-void lii_reaction_header(lii_reaction *answer, const char *name, const char *value, size_t value_len);
-void lii_reaction_body(lii_reaction *answer, const char *data, size_t len); /* replaces */
-/* Note for the log why the service refuses the function's response. Returns 0, so that a check can return it. */
-static inline int lii_reaction_malformed(lii_reaction *answer, const char *why)
-{
-    size_t len = strlen(why) < sizeof answer->malformed ? strlen(why) : sizeof answer->malformed - 1;
 
-    memcpy(answer->malformed, why, len);
-    answer->malformed[len] = '\0';
-    return 0;
-}
+/* ---- open.c */
+lii_triggers *lii_triggers_get(li_engine *engine);   /* with what the store has; NULL: out of memory, or a read has failed */
+lii_triggers *lii_triggers_bare(li_engine *engine);  /* before the store is looked at; never NULL while there is a trigger */
+li_status lii_triggers_open(li_engine *engine, lii_triggers **r, li_error *err);  /* for a call from outside */
+li_status lii_triggers_live(li_engine *engine);      /* what the store has is loaded; LI_E_NOMEM: not all of it */
+li_status lii_triggers_reload(lii_triggers *triggers); /* stored rows of kinds that have just come */
 
 /* ---- kinds.c */
 typedef struct lii_kind_table {
@@ -237,217 +240,5 @@ void lii_kinds_init(lii_triggers *triggers);
 void lii_kinds_fini(lii_triggers *triggers);
 li_status lii_kind_find(li_engine *engine, li_slice name, const lii_trigger_kind **kind, li_error *err); /* polled: an error */
 li_status lii_kind_known(li_engine *engine, li_slice name, const lii_trigger_kind **kind, li_error *err);
-extern const lii_trigger_kind lii_custom_kind;
-extern const lii_trigger_kind lii_s3_kind;
-extern const lii_trigger_kind lii_schedule_kind;
-
-/* ---- option_error.c */
-li_status lii_option_wrong(const char *member, li_error *err, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-li_status lii_occurrence_wrong(const char *member, li_error *err, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-
-/* ---- registry.c */
-enum { LII_FUNCTION_MAX = 256 };
-lii_triggers *lii_triggers_get(li_engine *engine);   /* with what the store has; NULL: out of memory, or a read has failed */
-lii_triggers *lii_triggers_bare(li_engine *engine);  /* before the store is looked at; never NULL while there is a trigger */
-li_status lii_triggers_live(li_engine *engine);      /* what the store has is loaded; LI_E_NOMEM: not all of it */
-li_status lii_triggers_reload(lii_triggers *triggers); /* stored rows of kinds that have just come */
-void lii_trigger_release(li_trigger *trigger);
-void lii_triggers_sort(li_trigger **list, size_t n);                 /* in the order of creation */
-li_status lii_trigger_name_locked(lii_triggers *r, li_trigger *t);   /* fills journal_name */
-li_status lii_list_reserve_locked(lii_triggers *r, size_t more);
-void lii_triggers_changed_locked(lii_triggers *r, const li_trigger *t);  /* t has come or gone */
-size_t lii_trigger_place_locked(const lii_triggers *r, const li_trigger *t); /* in the list, which is in order of sequence */
-/* Triggers of one source ARN are linked, and those at one place, in no order. LI_E_NOMEM: it is not among them. */
-li_status lii_source_link_locked(lii_triggers *r, li_trigger *t);
-void lii_source_unlink_locked(lii_triggers *r, li_trigger *t);
-
-li_status lii_triggers_open(li_engine *engine, lii_triggers **r, li_error *err);  /* for a call from outside */
-li_trigger *lii_trigger_retain(lii_triggers *r, li_slice id);                      /* NULL: there is none */
-li_trigger *lii_trigger_find(lii_triggers *r, li_slice id);                        /* the same without a reference; the caller holds `changing` */
-li_status lii_trigger_missing(const char *id, size_t len, li_error *err);          /* LI_E_NOT_FOUND */
-/* Services that ask when they are told of a function, not first when they call it (TRG-33, TRG-68). */
-/* In the list and not seen yet: is_enabled is 0. */
-li_status lii_trigger_link_locked(lii_triggers *r, li_trigger *t, li_error *err);
-li_status lii_trigger_link_stored_locked(lii_triggers *r, li_trigger *t);     /* keeps its sequence and is_enabled */
-li_trigger *lii_trigger_unlink_locked(lii_triggers *r, const char *id, size_t len); /* with the registry's reference; NULL: none */
-
-/* ---- trigger.c */
-/* Check that t gets along with the other triggers of its source, except those that are leaving and old, which t replaces. Without
- * old, there must also be fewer triggers than limit. */
-li_status lii_trigger_check_others_locked(lii_triggers *r, const li_trigger *t, const li_trigger *old, int64_t limit, li_error *err);
-void lii_trigger_copy_life(li_trigger *t, const li_trigger *old);    /* its sequence number, creation time and counters */
-uint32_t lii_trigger_declared(const lii_trigger_kind *kind, const li_trigger_spec *spec);    /* a checksum of the spec */
-int lii_trigger_is_as(const li_trigger *t, const lii_trigger_kind *kind, const li_trigger_spec *spec);
-void lii_trigger_lint(li_trigger *t);                                /* warns about what may go wrong with it */
-
-/* ---- declare.c */
-li_trigger *lii_trigger_retain_named(lii_triggers *r, li_slice id);  /* lii_trigger_retain for an ID from the program */
-/* The trigger of an earlier start that equals this call of li_trigger_add, or NULL. The caller holds `changing`. */
-li_trigger *lii_trigger_find_added(lii_triggers *r, const lii_trigger_kind *kind, const li_trigger_spec *spec);
-
-/* ---- wiring.c */
-uint64_t lii_trigger_name_of(const char *id, lii_origin origin, uint32_t declared); /* see program.h */
-lii_wiring lii_trigger_wiring(const li_trigger *t);
-uint32_t lii_trigger_content(const li_trigger *t);                   /* the checksum of its declaration */
-int lii_trigger_is_own(const li_trigger *t);                         /* this process has declared it */
-int lii_schedule_runs_here(const li_trigger *t);
-
-/* ---- follow.c */
-li_status lii_triggers_follow(void *engine, const li_store_change *changes, size_t n);   /* for lib/open.c */
-li_status lii_triggers_store_lost(li_engine *engine, li_error *err);                     /* likewise */
-
-/* ---- spec.c */
-/* The function that a spec names must exist. A kind with direct triggers may name none; lii_trigger_check_target decides about that. */
-li_status lii_trigger_check_named(li_engine *engine, const lii_trigger_kind *kind, li_slice function, li_error *err);
-li_status lii_trigger_check_target(const li_trigger *t, li_error *err);
-li_status lii_trigger_check_permission(const li_trigger *t, li_error *err);
-li_status lii_trigger_spec_read(li_engine *engine, const li_trigger_spec *given, li_trigger_spec *spec, uint32_t flags, li_error *err);
-li_status lii_trigger_spec_read_new(li_engine *engine, const li_trigger_spec *given, uint32_t flags, li_trigger_spec *spec,
-                                    const lii_trigger_kind **kind, lii_buf *room, li_error *err);
-
-/* ---- replace.c */
-/* These take the place of all triggers of the kind and source, in one step; all or nothing. Kinds that fire by no clock and
- * have a check, and specs of that source only. (TRG-32) */
-li_status lii_triggers_put(li_engine *engine, const lii_trigger_kind *kind, const char *source_arn, const li_trigger_spec *specs,
-                           size_t n, li_error *err);
-
-/* ---- store.c */
-/* The trigger's row, or its removal. Nothing happens without a store that somebody gave. Not under the registry's lock. */
-#define LII_TRIGGER_TABLE "trigger"
-li_status lii_trigger_store(li_trigger *t, int is_enabled, li_error *err);
-li_status lii_trigger_store_with(const li_trigger *t, int is_enabled, const li_store_change *more, li_error *err);   /* NULL: none */
-void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origin, lii_buf *row);
-uint64_t lii_trigger_row_name(const char *id, lii_json_value row);
-lii_origin lii_trigger_row_origin(lii_json_value row);               /* never a guess */
-li_status lii_trigger_unstore(const li_trigger *t, li_error *err);
-/* Call take for each stored row, in no order; it owns the trigger then, whose sequence and times are as they were.
- * LI_E_NOMEM: not all of them were made or taken. */
-li_status lii_triggers_load(li_engine *engine, li_status (*take)(void *user, li_trigger *t), void *user);
-/* The trigger of one row. The caller holds `changing`. */
-li_status lii_trigger_read(li_engine *engine, li_slice key, li_slice value, li_trigger **out);
-
-/* ---- ended.c: the rows of triggers whose declarations have ended */
-void lii_trigger_end_row(lii_rows *rows, li_slice id, li_slice row);
-void lii_trigger_remove_ended(lii_rows *rows, li_slice id);
-/* The caller holds `changing`. *out stays NULL if there is no such row, or if it is damaged. */
-li_status lii_trigger_read_ended(li_engine *engine, li_slice id, li_trigger **out, li_error *err);
-/* Gets the ID of the last `on` call that has ended with this checksum, if there is one. It may have returned since. */
-li_status lii_trigger_find_ended(li_engine *engine, uint32_t declared, char id[104], li_error *err);
-li_status lii_triggers_delete_ended(lii_triggers *r, const lii_review *review); /* those that are 30 days old */
-
-/* ---- options.c */
-/* A trigger with its options read and its kind's state; not in the registry. */
-li_status lii_trigger_make(li_engine *engine, const lii_trigger_kind *kind, li_slice function, li_slice options,
-                           li_slice id, li_trigger **out, li_error *err);
-/* The same for a spec, with its unique key. */
-li_status lii_trigger_make_as(li_engine *engine, const lii_trigger_kind *kind, const li_trigger_spec *spec, li_trigger **out, li_error *err);
-/* A zeroed state for kind->code->prepare; NULL: the error says no memory. */
-void *lii_state_new(li_trigger *t, size_t size, li_error *err);
-int lii_matches(const li_trigger *t, const lii_occurrence *o);
-void lii_build(const li_trigger *t, const lii_occurrence *o, lii_buf *event);
-void lii_build_template(const li_trigger *t, const lii_occurrence *o, const char *text, lii_buf *event);
-int lii_are_rivals(const li_trigger *a, const li_trigger *b);
-
-/* ---- dispatch.c */
-/* An occasion: an occurrence on its way to its triggers. state is what kind->code->forget ends; done may be NULL. */
-typedef struct lii_occasion lii_occasion;
-li_status lii_occasion_new(li_engine *engine, const lii_trigger_kind *kind, const char *text, size_t len,
-                           lii_occasion **out, li_error *err);
-lii_occurrence *lii_occasion_occurrence(lii_occasion *occasion);
-void lii_occasion_free(lii_occasion *occasion);      /* one that is not run */
-/* Read, matched, delivered; releases the occasion. done is called once, when LI_OK is returned. */
-li_status lii_occasion_run(lii_occasion *occasion, li_trigger_answered done, void *user, uint64_t *n_matched,
-                           li_error *err);
-/* Run an occasion as a part of another one, which is not answered before this one is. Releases the part. */
-li_status lii_occasion_run_part(lii_occasion *whole, lii_occasion *part, uint64_t *n_matched, li_error *err);
-void lii_occasion_end(lii_occasion *whole, uint64_t n_matched);    /* all parts have been run; releases it */
-void lii_occasion_begin(lii_occasion *whole, li_trigger_answered done, void *user);    /* before its parts; it has no triggers of its own */
-/* The callback of li_trigger_publish, with a lii_publisher. Occasions recognize such a caller by it. */
-typedef struct lii_publisher {
-    const li_allocator *allocator;
-    li_trigger_answered done;
-    void *user;
-    int is_relay; /* it is a trigger or a destination of this engine, which would repeat a permanent refusal for ever */
-} lii_publisher;
-void lii_published(void *publisher, const li_trigger_answer *answer);
-enum { LII_CALLER_RETRIES = 1, LII_CALLER_IS_PROGRAM = 2 };
-int lii_caller_retries(li_trigger_answered done, const void *user); /* LII_CALLER_*; 0: it does not */
-/* The search for the one trigger that gets a source event. */
-struct lii_choice {
-    const lii_occurrence *occurrence;
-    li_trigger *best;            /* so far; NULL: none matches */
-};
-/* t becomes the best if it is enabled, matches, and is better. Among equals, the oldest one wins. */
-void lii_choice_offer(lii_choice *choice, li_trigger *t);
-/* The trigger that would have it, with a reference more; NULL: nobody. Of kinds whose occurrences need no reading first. */
-li_status lii_occurrence_taker(const lii_occurrence *o, li_trigger **taker);
-/* LI_E_DENIED: policy.enforce is on, and neither a policy nor the trigger's template allows it. */
-li_status lii_trigger_allowed_by_policy(const li_trigger *t);
-/* The same, and also LI_E_DENIED if the trigger's template lacks the permission and enforces that. */
-li_status lii_trigger_allowed(const li_trigger *t);
-/* One trigger that is due by the clock; takes over a reference to it. */
-/* lii_occasion describes last_ms. With caller_retries, a transient refusal by the queue goes to done, and is not retried.
- * Otherwise done, which may be NULL, is called after the last retry, and not at all if the engine is freed before that.
- * Errors: LI_E_NOMEM, and done is not called. */
-li_status lii_fire(li_trigger *trigger, uint64_t time_ms, uint64_t last_ms, int caller_retries, li_trigger_answered done, void *user);
-void lii_deliveries_free(lii_triggers *triggers);    /* those that wait */
-
-/* ---- react.c */
-enum { LII_ANSWER_HEADERS = 96 };
-/* The answer of a kind without rules of its own: the document when it has the row's shape. */
-void lii_reaction_plain(const li_trigger *t, li_status status, const li_invoke_result *result, lii_reaction *answer);
-/* Told to the logger and the journal, and shown with the trigger from now on. */
-void lii_trigger_warn(li_trigger *t, const char *warning);
-/* What has become of a delivery: a word, or with a status a failure that counts. */
-void lii_trigger_ended(li_trigger *t, const char *word);
-void lii_trigger_failed(li_trigger *t, li_status status);
-/* Does it invoke a function from inside an invocation of that function? Then it is warned of (TRG-40). */
-void lii_trigger_watch(li_trigger *t);
-
-/* ---- dead_letter.c */
-/* The service has given up: what it had goes to the dead-letter queue of option deadLetterArn, if there is one. */
-void lii_dead_letter_send(li_trigger *t, const lii_occurrence *o, li_status status, uint32_t attempts,
-                          const lii_buf *event);
-/* A record of these bytes to the destination that an option names, if it does. */
-void lii_letter_send(li_trigger *t, const char *option, li_slice body);
-
-/* ---- retry.c: pure; 1 and the wait before attempt number `attempts` + 1, or 0: given up */
-int lii_service_wait(const lii_service_retry *retry, li_status status, uint32_t attempts, uint64_t age_ms,
-                     uint64_t *wait_ms);
-int lii_trigger_must_not_lose(const li_trigger *t);  /* its engine keeps work, and it has no dead-letter queue */
-int lii_is_client_error(li_status status);           /* another try would end the same way */
-
-/* ---- schedule.c */
-void lii_scheduled_event(const li_trigger *t, const lii_occurrence *o, lii_buf *event); /* of a rule (TRG-55) */
-
-/* ---- s3.c: the state of an occurrence is a li_s3_occurrence with all its defaults */
-
-/* ---- s3_events.c: pure */
-extern const char lii_s3_choices[];      /* all types: "A|B|C" */
-enum { LII_S3_HAS_SIZE = 1, LII_S3_HAS_ETAG = 2, LII_S3_HAS_SEQUENCER = 4 };
-int lii_s3_event_find(li_slice name, uint64_t *mask);   /* of a configuration, "s3:…": 0; -1: no such type */
-int lii_s3_event_named(li_slice name, uint64_t *mask);  /* of an occurrence: 0; -1: new in a family, -2: none */
-uint32_t lii_s3_event_parts(li_slice name);
-
-/* The object's ETag. If the application gave none, this makes one up from the occurrence's random IDs, and writes it to made_up. */
-static inline li_slice lii_s3_etag(const li_s3_occurrence *s3, const lii_occurrence *o, char made_up[32])
-{
-    if (s3->etag.ptr)
-        return s3->etag;
-    lii_id_hex(o->ids[3].bytes, 16, made_up);
-    return (li_slice){ made_up, 32 };
-}
-
-/* ---- policy.c */
-li_status lii_policy_follow(void *engine, const li_store_change *change);    /* for lib/open.c */
-/* What the resource policy says about an invocation by this service. function is any form of its name, with the qualifier. */
-lii_iam_verdict lii_policy_judge(li_engine *engine, li_slice function, const char *principal, const char *source_arn,
-                      li_slice token);
-int lii_policies_are_loaded(li_engine *engine);      /* it tries to load them */
-
-/* The logger for failures that only the calling service sees, or NULL. A test's timeline always gets them. */
-const li_logger *lii_trigger_failure_logger(const li_trigger *trigger);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "base/log.h"
 #include "mapping/declare.h"
-#include "trigger/declare.h"
+#include "trigger/change/declare.h"
 #include "wiring/wiring.h"
 
 /* Mappings go before settings, because their queues limit a function's timeout. */

@@ -3,7 +3,7 @@
 
 #include "json/scan.h"
 #include "json/write.h"
-#include "trigger/declare.h"
+#include "trigger/change/declare.h"
 #include "wiring/wiring.h"
 
 static li_status put_trigger(li_engine *engine, const char *function, const char *kind, const char *options,

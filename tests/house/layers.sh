@@ -2,7 +2,7 @@
 # layers.sh - arrows point down. A folder of lib/ includes private headers only along the edges of one list; inside the engine a
 # room uses the rooms below it, both in what it includes and, by nm over the objects, in what it calls; and a member of the engine
 # is used by the rooms that its comment in base/state.h names.
-# The folders of the server are ordered in the same way.
+# The folders of lib/trigger and of the server are ordered in the same way.
 #
 #   layers.sh              checks this project; the calls need the objects of BUILD (build)
 #   layers.sh --mutants    shows that it fails: for an include that goes up, and for a call that does
@@ -87,18 +87,19 @@ service backend/queue/local_queue.h
 explore engine/extend.h
 control engine/extend.h
 wiring engine/extend.h
-wiring trigger/declare.h
-wiring trigger/receipt.h
+wiring trigger/change/declare.h
+wiring trigger/delivery/receipt.h
 wiring mapping/declare.h
 wiring backend/queue/local_queue.h
 kit backend/queue/local_queue.h
 durable engine/extend.h
 executor engine/extend.h
-samples trigger/template.h
+samples trigger/form/template.h
 '
 # the rooms of the engine, the highest first; the whole (engine/*.c) stands above them
 rooms='settings call event environment invocation function base'
-# the folders of the server, in the same way
+# the folders of lib/trigger and of the server, in the same way
+trigger_folders='kinds change schedule delivery policy registry form'
 server_folders='reload project websocket http runtime common'
 
 includes() # a folder like lib: lines "FILE HEADER" for each private include that is not allowed
@@ -205,6 +206,7 @@ bad=$(members | sort -u | awk '{ print $1 " uses engine->" $2 ", which another r
 [ -s "$work/owners" ] || { echo 'no member of struct li_engine says who owns it'; exit 1; }
 [ -d "$objects/lib/engine" ] || { echo "$objects/lib/engine is not there: make"; exit 1; }
 bad=$({ calls "$objects/lib/engine" "$rooms" "$PWD/lib/engine"
+    calls "$objects/lib/trigger" "$trigger_folders" "$PWD/lib/trigger" | grep -vE ' lii_(triggers_(bare|get|open)|kind_(find|known)) '
     mapping_calls "$objects/lib/mapping" "$PWD/lib/mapping" | grep -v ' lii_mapping_property '
     [ ! -d "$objects/lib/server" ] || calls "$objects/lib/server" "$server_folders" "$PWD/lib/server"; } |
     awk '{ print $1 " calls " $2 ", which stands above it in " $3 }')

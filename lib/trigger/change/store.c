@@ -1,0 +1,292 @@
+/* store.c - triggers in the store of settings: a row each, written before a change is seen, read when they are first asked
+ * for. A row that cannot be read stays where it is. */
+#include "base/base64.h"
+#include "base/sends.h"
+#include "trigger/change/swap.h"
+#include "trigger/schedule/schedule.h"
+
+static const char table[] = LII_TRIGGER_TABLE;
+
+static li_store_change change_of(const li_trigger *t)
+{
+    li_store_change change;
+
+    memset(&change, 0, sizeof change);
+    change.table = LII_S(table);
+    change.key = lii_slice(t->id, LI_Z);
+    return change;
+}
+
+static const char *const origin_names[] = { [LII_ORIGIN_OTHER] = "other", [LII_ORIGIN_PENDING] = "pending", [LII_ORIGIN_NAMED] = "named",
+                                            [LII_ORIGIN_DECLARED] = "declared", [LII_ORIGIN_NUMBERED] = "numbered",
+                                            [LII_ORIGIN_INFERRED] = "numbered" };
+
+/* A key may have any bytes. It is stored beside the options, because those belong to the kind. */
+static void write_unique_key(lii_json_writer *w, li_slice key)
+{
+    lii_json_key(w, "unique_key_base64");
+    lii_buf_add_byte(w->out, '"');
+    lii_base64(w->out, key.ptr, key.len);
+    lii_buf_add_byte(w->out, '"');
+    w->needs_comma = 1;
+}
+
+enum { KEY_DIGITS_MAX = (LI_IDEMPOTENCY_KEY_MAX + 2) / 3 * 4 };
+
+/* A damaged key counts as none, so that the schedule still runs. */
+static li_slice read_unique_key(lii_json_value row, char bytes[KEY_DIGITS_MAX])
+{
+    lii_json_value digits = lii_json_get(row, "unique_key_base64", LI_Z);
+    size_t len = 0;
+
+    if (digits.type == LII_JSON_STRING && digits.len - 2 <= KEY_DIGITS_MAX)
+        len = lii_base64_read(digits.ptr + 1, digits.len - 2, bytes);
+    return len > 0 && len <= LI_IDEMPOTENCY_KEY_MAX ? lii_piece(bytes, len) : lii_piece(NULL, 0);
+}
+
+void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origin, lii_buf *row)
+{
+    lii_json_writer w;
+
+    lii_json_begin(&w, row);
+    lii_json_open(&w, '{');
+    lii_json_member_string(&w, "kind", t->kind->name, LI_Z);
+    lii_json_member_string(&w, "function", t->function.ptr, t->function.len);
+    lii_json_key(&w, "enabled");
+    lii_json_bool(&w, is_enabled);
+    lii_json_member_u64(&w, "sequence", t->sequence);
+    lii_json_member_u64(&w, "created_ms", t->created_ms);
+    lii_json_member_u64(&w, "declared", t->declared);
+    if (lii_last_run_is_kept(t)) /* earlier times of its schedule were not missed */
+        lii_json_member_u64(&w, "stored_ms", t->stored_ms);
+    if (origin != LII_ORIGIN_GUESSED)
+        lii_json_member_string(&w, "origin", origin_names[origin], LI_Z);
+    if (t->unique_key.ptr)
+        write_unique_key(&w, t->unique_key);
+    lii_json_key(&w, "options");
+    lii_json_raw(&w, t->options.ptr, t->options.len);
+    lii_json_close(&w, '}');
+}
+
+static li_status no_memory(li_error *err)
+{
+    return lii_no_memory(err, "the row of a trigger");
+}
+
+li_status lii_trigger_store_with(const li_trigger *t, int is_enabled, const li_store_change *more, li_error *err)
+{
+    li_store_change changes[2];
+    li_status status = lii_sends_check(lii_engine_serial(t->engine), "a trigger or a schedule", err);
+    lii_buf row;
+
+    if (status != LI_OK || !lii_store_is_given(t->engine))
+        return status;
+    lii_buf_init(&row, lii_engine_allocator(t->engine));
+    lii_trigger_write_row(t, is_enabled, t->origin, &row);
+    changes[0] = change_of(t);
+    changes[0].value = lii_piece(row.data, row.len);
+    if (more)
+        changes[1] = *more;
+    status = row.status == LI_OK ? lii_store_write(t->engine, changes, more ? 2 : 1, err) : no_memory(err);
+    lii_buf_fini(&row);
+    return status;
+}
+
+/* A schedule that is enabled now has missed nothing. */
+li_status lii_trigger_store(li_trigger *t, int is_enabled, li_error *err)
+{
+    t->stored_ms = li_engine_now_ms(t->engine);
+    return lii_trigger_store_with(t, is_enabled, NULL, err);
+}
+
+/* An older ended row with its ID goes too, or that could return. */
+static void remove_trigger_rows(lii_rows *rows, const li_trigger *t)
+{
+    li_slice id = lii_slice(t->id, LI_Z);
+
+    lii_rows_remove(rows, table, id);
+    lii_trigger_remove_ended(rows, id);
+    if (lii_last_run_is_kept(t))
+        lii_rows_remove(rows, LII_LAST_RUN_TABLE, id);
+}
+
+static void end_trigger_row(lii_rows *rows, const li_trigger *t)
+{
+    lii_buf row;
+
+    lii_buf_init(&row, lii_engine_allocator(t->engine));
+    lii_trigger_write_row(t, t->is_enabled, t->origin, &row);
+    lii_trigger_end_row(rows, lii_slice(t->id, LI_Z), lii_piece(row.data, row.len));
+    if (row.status != LI_OK)
+        rows->text.status = row.status;
+    lii_buf_fini(&row);
+}
+
+/* The row of a replaced trigger is overwritten. An added one that is read from the store was ended. */
+li_status lii_swap_store(const lii_swap *swap, li_error *err)
+{
+    li_status status;
+    lii_rows rows;
+
+    if (!lii_store_is_given(swap->registry->engine))
+        return LI_OK;
+    lii_rows_init(&rows, swap->registry->engine);
+    for (const li_trigger *t = swap->removed; t; t = t->next_leaving) {
+        if (t->is_leaving == LII_ENDED)
+            end_trigger_row(&rows, t);
+        else if (t->is_leaving == LII_REMOVED)
+            remove_trigger_rows(&rows, t);
+    }
+    for (size_t i = 0; i < swap->n_added; i++) {
+        const li_trigger *t = swap->added[i].trigger;
+
+        lii_trigger_write_row(t, swap->added[i].is_enabled, t->origin, lii_rows_add(&rows, table, lii_slice(t->id, LI_Z)));
+        if (t->is_restored)
+            lii_trigger_remove_ended(&rows, lii_slice(t->id, LI_Z));
+    }
+    status = lii_rows_write(&rows, err);
+    lii_rows_fini(&rows);
+    return status;
+}
+
+li_status lii_trigger_unstore(const li_trigger *t, li_error *err)
+{
+    li_status status;
+    lii_rows rows;
+
+    if (!lii_store_is_given(t->engine))
+        return LI_OK;
+    lii_rows_init(&rows, t->engine);
+    remove_trigger_rows(&rows, t);
+    status = lii_rows_write(&rows, err);
+    lii_rows_fini(&rows);
+    return status;
+}
+
+typedef struct loading {
+    li_engine *engine;
+    li_status (*take)(void *user, li_trigger *t);
+    void *user;
+    li_status status;            /* of the last row that could not be taken for want of memory */
+} loading;
+
+lii_origin lii_trigger_row_origin(lii_json_value row)
+{
+    for (lii_origin origin = LII_ORIGIN_PENDING; origin <= LII_ORIGIN_NUMBERED; origin++)
+        if (origin_names[origin] && lii_json_text_is(lii_json_get(row, "origin", LI_Z), origin_names[origin], LI_Z))
+            return origin;
+    return LII_ORIGIN_OTHER;
+}
+
+uint64_t lii_trigger_row_name(const char *id, lii_json_value row)
+{
+    return lii_trigger_name_of(id, lii_trigger_row_origin(row), (uint32_t)lii_row_u64(row, "declared"));
+}
+
+/* Releases before 0.8 store no origin. */
+static lii_origin read_origin(const li_trigger *t, lii_json_value row)
+{
+    char prefix[LII_FUNCTION_MAX + 64];
+    size_t len;
+
+    if (lii_json_get(row, "origin", LI_Z).type == LII_JSON_STRING)
+        return lii_trigger_row_origin(row);
+    len = (size_t)snprintf(prefix, sizeof prefix, "%.*s-%s-", (int)strcspn(t->function.ptr, ":"), t->function.ptr, t->kind->name);
+    if (strncmp(t->id, prefix, len) != 0 || t->id[len] < '1' || t->id[len + strspn(t->id + len, "0123456789")])
+        return LII_ORIGIN_OTHER;
+    return LII_ORIGIN_GUESSED;
+}
+
+static li_status read_row(li_engine *engine, li_slice key, lii_json_value row, li_trigger **out)
+{
+    lii_json_value function = lii_json_get(row, "function", LI_Z), options = lii_json_get(row, "options", LI_Z);
+    lii_json_value kind = lii_json_get(row, "kind", LI_Z);
+    const lii_trigger_kind *k = NULL;
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+    char name[300], kind_name[40], unique_key[KEY_DIGITS_MAX];
+    size_t len = lii_json_text(function, name, sizeof name), kind_len = lii_json_text(kind, kind_name, sizeof kind_name);
+    int64_t sequence = 0, created = 0, declared = 0, stored = 0;
+    li_status status = LI_E_INVALID;
+    li_trigger *t;
+
+    if (len > sizeof name || kind_len > sizeof kind_name || key.len > 100 || options.type != LII_JSON_OBJECT ||
+        lii_json_i64(lii_json_get(row, "sequence", LI_Z), &sequence) != 0 ||
+        lii_json_i64(lii_json_get(row, "created_ms", LI_Z), &created) != 0 ||
+        lii_kind_find(engine, lii_slice(kind_name, kind_len), &k, NULL) != LI_OK)
+        return status;
+    spec.id = key;
+    spec.function = lii_slice(name, len);
+    spec.options = lii_piece(options.ptr, options.len);
+    spec.unique_key = read_unique_key(row, unique_key);
+    status = lii_trigger_make_as(engine, k, &spec, &t, NULL);
+    if (status != LI_OK)
+        return status;
+    if (len == 0 && !t->is_direct) {
+        lii_trigger_release(t);
+        return LI_E_INVALID;
+    }
+    t->is_enabled = lii_json_get(row, "enabled", LI_Z).type == LII_JSON_TRUE;
+    t->sequence = (uint64_t)sequence;
+    t->created_ms = (uint64_t)created;
+    lii_json_i64(lii_json_get(row, "declared", LI_Z), &declared);        /* 0.1 does not write it */
+    t->declared = (uint32_t)declared;
+    lii_json_i64(lii_json_get(row, "stored_ms", LI_Z), &stored);
+    t->stored_ms = (uint64_t)stored;
+    t->origin = read_origin(t, row);
+    t->is_restored = 1;
+    *out = t;
+    return LI_OK;
+}
+
+/* The caller holds `loading`. */
+static li_status read_checked(li_engine *engine, li_slice key, li_slice value, li_trigger **out)
+{
+    li_status status = read_row(engine, key, lii_row_object(value), out);
+
+    if (status != LI_OK)
+        atomic_store(&lii_triggers_bare(engine)->has_unread, 1);
+    return status;
+}
+
+li_status lii_trigger_read(li_engine *engine, li_slice key, li_slice value, li_trigger **out)
+{
+    lii_triggers *r = lii_triggers_bare(engine);
+    li_status status;
+
+    pthread_mutex_lock(&r->loading);
+    r->restorer = pthread_self();
+    atomic_store_explicit(&r->is_restoring, 1, memory_order_release);
+    status = read_checked(engine, key, value, out);
+    atomic_store_explicit(&r->is_restoring, 0, memory_order_release);
+    pthread_mutex_unlock(&r->loading);
+    return status;
+}
+
+static int32_t load_row(void *user, li_slice key, li_slice value)
+{
+    loading *l = user;
+    li_trigger *t;
+    li_status status = read_checked(l->engine, key, value, &t);
+
+    if (status == LI_OK)
+        status = l->take(l->user, t);
+    if (status == LI_E_NOMEM)
+        l->status = status;
+    else if (status != LI_OK)
+        lii_engine_journal(l->engine, LI_STEP_TRIGGER, NULL, "", 0, "stored-trigger-unreadable");
+    return 0;
+}
+
+li_status lii_triggers_load(li_engine *engine, li_status (*take)(void *user, li_trigger *t), void *user)
+{
+    loading l = { .engine = engine, .take = take, .user = user };
+    li_status status;
+
+    if (!lii_store_is_given(engine))
+        return LI_OK;
+    status = lii_store_each(engine, LII_S(table), load_row, &l);
+    if (status == LI_OK)
+        return l.status;
+    lii_engine_journal(engine, LI_STEP_TRIGGER, NULL, "", 0, "stored-triggers-unreadable");
+    return status;               /* so that they are read again */
+}
