@@ -283,6 +283,18 @@ static const struct {
     { SCHEDULER("\"at(2027-01-01T01:00:00)\",\"afterCompletion\":\"DELETE\"" MAKE_UP), 200, 1 },
 };
 
+/* A declaration would create a schedule again after it has deleted itself. */
+static void add_kept_trigger(const char *kind, const char *options)
+{
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+
+    spec.kind = li_z(kind);
+    spec.function = li_z("job");
+    spec.options = li_z(options);
+    MUST(li_services_add(rig.w.engine, &rig.err));
+    MUST(li_trigger_add(rig.w.engine, &spec, NULL, &rig.err));
+}
+
 static void restart_and_pass_an_hour(void (*open_engine)(void))
 {
     rig_close();
@@ -301,7 +313,7 @@ START_TEST(test_a_run_that_waits_in_memory_at_an_exit_counts_as_missed)
     void (*open_engine)(void) = is_server ? open_like_server : rig_open;
 
     open_engine();
-    MUST(li_function_on(rig.w.engine, "job", waiting_runs[at].kind, waiting_runs[at].options, &rig.err));
+    add_kept_trigger(waiting_runs[at].kind, waiting_runs[at].options);
     set_queue_full(1);
     pass_time(HOUR_MS);
     pass_seconds(waiting_runs[at].outage_s);
@@ -331,7 +343,7 @@ START_TEST(test_a_later_run_does_not_hide_one_that_waits_for_a_retry)
     int is_retried = _i;
 
     open_like_server();
-    MUST(li_function_on(rig.w.engine, "job", SCHEDULER("\"cron(0,10 1 * * ? *)\"" MAKE_UP), &rig.err));
+    add_kept_trigger(SCHEDULER("\"cron(0,10 1 * * ? *)\"" MAKE_UP));
     set_queue_full(1);
     pass_time(HOUR_MS);
     pass_seconds(595);
@@ -360,7 +372,7 @@ static const struct {
 START_TEST(test_a_scheduled_run_that_the_queue_refuses_counts_as_missed)
 {
     rig_open();
-    MUST(li_function_on(rig.w.engine, "job", "schedule", refused_runs[_i].options, &rig.err));
+    add_kept_trigger("schedule", refused_runs[_i].options);
     set_queue_full(1);
     pass_time(HOUR_MS);
     for (int i = 0; i < 10; i++)

@@ -347,7 +347,7 @@ START_TEST(test_the_default_retention_spares_what_a_disabled_mapping_needs)
         rig_close();
         step_clock(21 * DAY_MS);
         restart_with_clicks();
-        MUST(li_function_add_records(APP, "count", count_record, NULL, &rig.err));
+        read_clicks("count");
     }
     pass_time(2 * DAY_MS);
     ck_assert_uint_eq(count_records(), 3);
