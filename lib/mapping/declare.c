@@ -69,7 +69,8 @@ static li_status write_and_apply(lii_mappings *r, lii_rows *rows, li_error *err)
 
     pthread_mutex_unlock(&r->changing);
     for (size_t i = 0; status == LI_OK && i < rows->n; i++)
-        if (lii_slice_is(rows->all[i].table, mapping_table) && lii_mapping_follow(r->engine, &rows->all[i]) == LI_E_NOMEM)
+        if (lii_slice_is(rows->all[i].table, mapping_table) &&
+            lii_mapping_follow(r->engine, &rows->all[i]) == LI_E_NOMEM)
             status = lii_no_memory(err, "a mapping");
     lii_rows_fini(rows);
     return status;
@@ -93,7 +94,8 @@ static li_status end_mappings(lii_mappings *r, int (*ends)(const void *user, con
 
         if (!m->is_wired || !ends(user, m))
             continue;
-        lii_mapping_write_given(m, lii_rows_end(&rows, mapping_table, LII_ENDED_MAPPINGS, lii_slice(m->info.uuid, LI_Z)));
+        lii_mapping_write_given(m,
+                                lii_rows_end(&rows, mapping_table, LII_ENDED_MAPPINGS, lii_slice(m->info.uuid, LI_Z)));
         lii_mapping_write_state(m, m->declared, &rows.text);
         lii_buf_add_byte(&rows.text, '}');
         lii_buf_addf(&lines, "%s: removed the mapping %s of %s", m->name, m->info.uuid, m->info.source_arn);
@@ -144,7 +146,8 @@ const li_store_change *lii_mapping_last_ended(const lii_rows *ended, const char 
 
         if (function && !lii_json_text_is(lii_json_get(row, "function", LI_Z), function, LI_Z))
             continue;
-        if (!lii_json_text_is(lii_json_get(row, "source", LI_Z), source_arn, LI_Z) || lii_row_u64(one, "ended_ms") < last_ms)
+        if (!lii_json_text_is(lii_json_get(row, "source", LI_Z), source_arn, LI_Z) ||
+            lii_row_u64(one, "ended_ms") < last_ms)
             continue;
         last = &ended->all[i];
         last_ms = lii_row_u64(one, "ended_ms");

@@ -60,8 +60,9 @@ void lii_mapping_write_given(const li_mapping *m, lii_buf *row)
 
 static void add_life(const li_mapping *m, int is_enabled, uint64_t changed_ms, lii_buf *row)
 {
-    lii_buf_addf(row, ",\"enabled\":%s,\"sequence\":%llu,\"created_ms\":%llu,\"changed_ms\":%llu}", is_enabled ? "true" : "false",
-                 (unsigned long long)m->sequence, (unsigned long long)m->info.created_ms, (unsigned long long)changed_ms);
+    lii_buf_addf(row, ",\"enabled\":%s,\"sequence\":%llu,\"created_ms\":%llu,\"changed_ms\":%llu}",
+                 is_enabled ? "true" : "false", (unsigned long long)m->sequence, (unsigned long long)m->info.created_ms,
+                 (unsigned long long)changed_ms);
 }
 
 static void write_settings(const li_mapping *m, int is_enabled, uint64_t changed_ms, lii_buf *row)

@@ -36,14 +36,14 @@ typedef struct lii_declaration {
 
 typedef struct lii_program {
     li_engine *engine;
-    pthread_mutex_t lock;    /* for the next three; no other lock is taken under it */
-    lii_table declarations;  /* by name */
-    lii_table slots;         /* a map of those of its `on` calls */
-    lii_table outdated;      /* a map from slots to sequence numbers; see lii_program_skips */
-    atomic_int has_outdated; /* 0: that map is empty */
-    atomic_int is_running;   /* it has reconciled, and has not stopped since */
-    atomic_int is_due;       /* something has changed since it last reconciled */
-    lii_timer renewal, late; /* both reconcile if that is due */
+    pthread_mutex_t lock;      /* for the next three; no other lock is taken under it */
+    lii_table declarations;    /* by name */
+    lii_table slots;           /* a map of those of its `on` calls */
+    lii_table outdated;        /* a map from slots to sequence numbers; see lii_program_skips */
+    atomic_int has_outdated;   /* 0: that map is empty */
+    atomic_int is_running;     /* it has reconciled, and has not stopped since */
+    atomic_int is_due;         /* something has changed since it last reconciled */
+    lii_timer renewal, late;   /* both reconcile if that is due */
     pthread_mutex_t reviewing; /* for the rest; it is taken after the settings lock */
     char id[20];               /* of this engine, among those of a shared store */
     uint64_t rank;             /* its program's number, followed by 32 bits of checksum; 0: it declares nothing */
@@ -100,15 +100,15 @@ typedef struct lii_wiring {
     int is_older; /* an older release has stored it as declared, though it may be a customer's */
 } lii_wiring;
 
-int lii_review_yields(const lii_review *review, uint64_t slot);    /* a newer program lists it */
-int lii_review_is_listed(const lii_review *review, uint64_t name); /* a running program declares it */
+int lii_review_yields(const lii_review *review, uint64_t slot);              /* a newer program lists it */
+int lii_review_is_listed(const lii_review *review, uint64_t name);           /* a running program declares it */
 int lii_review_has_function(const lii_review *review, const char *function); /* it has not been removed */
 int lii_review_ends(const lii_review *review, const lii_wiring *wiring);
 
 /* ---- presence.c; under `reviewing`. These do nothing without a shared store and a real clock */
 
 int lii_presence_is_needed(li_engine *engine);
-li_status lii_presence_join(lii_review *review); /* under the settings lock; fills `others` */
+li_status lii_presence_join(lii_review *review);    /* under the settings lock; fills `others` */
 li_status lii_presence_renew(lii_program *program); /* sets is_due if an engine has come or gone */
 void lii_presence_leave(lii_program *program);
 
@@ -132,7 +132,7 @@ lii_buf *lii_rows_end(lii_rows *rows, const char *table, const char *ended_table
 li_status lii_rows_write(lii_rows *rows, li_error *err);
 li_status lii_rows_read(lii_rows *rows, const char *table, li_error *err);
 li_status lii_rows_get(lii_rows *rows, const char *table, li_slice key, li_error *err); /* n stays 0 if it is missing */
-lii_json_value lii_row_object(li_slice value); /* a damaged row has no members */
+lii_json_value lii_row_object(li_slice value);              /* a damaged row has no members */
 uint64_t lii_row_u64(lii_json_value row, const char *name); /* 0 if it is missing */
 
 #endif

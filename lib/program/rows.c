@@ -56,8 +56,8 @@ void lii_rows_remove(lii_rows *rows, const char *table, li_slice key)
 lii_buf *lii_rows_end(lii_rows *rows, const char *table, const char *ended_table, li_slice key)
 {
     lii_rows_remove(rows, table, key);
-    lii_buf_addf(lii_rows_add(rows, ended_table, key), "{\"ended_ms\":%llu,\"row\":",
-                 (unsigned long long)li_engine_now_ms(rows->engine));
+    lii_buf_addf(lii_rows_add(rows, ended_table, key),
+                 "{\"ended_ms\":%llu,\"row\":", (unsigned long long)li_engine_now_ms(rows->engine));
     return &rows->text;
 }
 
@@ -77,12 +77,14 @@ static li_status finish_reading(lii_rows *rows, const char *table, li_status sta
 {
     if (status == LI_OK)
         return finish_rows(rows, err);
-    return lii_error(err, status, LI_DETAIL_NONE, table, "cannot read the table \"%s\": %s", table, li_strerror(status));
+    return lii_error(err, status, LI_DETAIL_NONE, table, "cannot read the table \"%s\": %s", table,
+                     li_strerror(status));
 }
 
 li_status lii_rows_read(lii_rows *rows, const char *table, li_error *err)
 {
-    return finish_reading(rows, table, lii_store_each(rows->engine, lii_slice(table, LI_Z), copy_stored_row, rows), err);
+    return finish_reading(rows, table, lii_store_each(rows->engine, lii_slice(table, LI_Z), copy_stored_row, rows),
+                          err);
 }
 
 static void copy_stored_value(void *text, const char *data, size_t len)
@@ -92,7 +94,8 @@ static void copy_stored_value(void *text, const char *data, size_t len)
 
 li_status lii_rows_get(lii_rows *rows, const char *table, li_slice key, li_error *err)
 {
-    li_status status = lii_store_get(rows->engine, lii_slice(table, LI_Z), key, copy_stored_value, lii_rows_add(rows, "", key));
+    li_status status =
+        lii_store_get(rows->engine, lii_slice(table, LI_Z), key, copy_stored_value, lii_rows_add(rows, "", key));
 
     return status == LI_E_NOT_FOUND || status == LI_E_CORRUPT ? LI_OK : finish_reading(rows, table, status, err);
 }

@@ -60,7 +60,7 @@ li_status lii_claim_read(li_engine *engine, const lii_option *option, option_cla
 }
 
 li_status lii_claim_write(li_engine *engine, const lii_option *option, option_claim *claim, int64_t value,
-                             li_error *err)
+                          li_error *err)
 {
     int64_t earlier = value != 0 && value != claim->current && claim_holds(claim) ? claim->current : 0;
     li_store_change change = { .table = LII_S(claim_table) };
@@ -88,7 +88,7 @@ li_status lii_claim_remove(li_engine *engine, const lii_option *option, li_error
 }
 
 li_status lii_claims_each(li_engine *engine, li_status (*visit)(void *user, const lii_option *, option_claim *),
-                                void *user, li_error *err)
+                          void *user, li_error *err)
 {
     li_status status;
     lii_rows rows;
@@ -115,8 +115,13 @@ li_status lii_claims_each(li_engine *engine, li_status (*visit)(void *user, cons
 li_status lii_option_note_call(li_engine *engine, const lii_option *option, int is_kept, li_error *err)
 {
     char key[CLAIM_KEY_SIZE];
-    lii_declaration d = { LII_WIRING_OPTION, lii_option_name(option), lii_option_name(option),
-                          (uint32_t)lii_option_checksum(option), is_kept, claim_key(option, key), { NULL, 0 } };
+    lii_declaration d = { LII_WIRING_OPTION,
+                          lii_option_name(option),
+                          lii_option_name(option),
+                          (uint32_t)lii_option_checksum(option),
+                          is_kept,
+                          claim_key(option, key),
+                          { NULL, 0 } };
     li_status status;
     lii_buf copy;
 

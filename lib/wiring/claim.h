@@ -40,7 +40,8 @@ lii_option lii_declared_option(const lii_declaration *declaration, char key[CLAI
 
 li_status lii_claim_read(li_engine *engine, const lii_option *option, option_claim *claim, li_error *err);
 /* Makes it an owned claim for this value, or an ended one for 0. Nothing is written if it is that already. */
-li_status lii_claim_write(li_engine *engine, const lii_option *option, option_claim *claim, int64_t value, li_error *err);
+li_status lii_claim_write(li_engine *engine, const lii_option *option, option_claim *claim, int64_t value,
+                          li_error *err);
 li_status lii_claim_remove(li_engine *engine, const lii_option *option, li_error *err);
 /* Calls visit for each claim whose option this release knows. The first error ends it. */
 li_status lii_claims_each(li_engine *engine, li_status (*visit)(void *user, const lii_option *, option_claim *),

@@ -118,7 +118,8 @@ li_status lii_option_put_variable(li_engine *engine, lii_option option, lii_buf 
     }
     if (attributes->status == LI_OK)
         change_attributes(&changed, attributes->data, attributes->len);
-    status = attributes->status || registration.status || registered.out.status || changed.out.status ? LI_E_NOMEM : LI_OK;
+    status = attributes->status || registration.status || registered.out.status || changed.out.status ? LI_E_NOMEM
+                                                                                                      : LI_OK;
     lii_buf_fini(attributes);
     *attributes = changed.out;
     lii_buf_fini(&registered.out);

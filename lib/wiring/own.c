@@ -21,7 +21,8 @@ static li_status copy_stored_value(own_settings *own, const lii_option *option)
         lii_function_describe(own->engine, own->function, LI_Z, NULL, 0, &info, NULL);
         own->timeout_ms = info.timeout_ms;
     } else if (own->attributes.len == 0) {
-        li_function_get_attributes(own->engine, own->function, LI_Z, NULL, 0, lii_keep_attributes, &own->attributes, NULL);
+        li_function_get_attributes(own->engine, own->function, LI_Z, NULL, 0, lii_keep_attributes, &own->attributes,
+                                   NULL);
     }
     return own->attributes.status;
 }
@@ -73,7 +74,8 @@ static li_status apply_to_functions(li_engine *engine, const lii_buf *names, lii
     li_status status = LI_OK;
 
     for (const char *name = names->data; name < names->data + names->len; name += strlen(name) + 1) {
-        own_settings *own = lii_table_reserve(functions, 1) == LI_OK ? lii_alloc(functions->allocator, sizeof *own) : NULL;
+        own_settings *own = lii_table_reserve(functions, 1) == LI_OK ? lii_alloc(functions->allocator, sizeof *own)
+                                                                     : NULL;
 
         if (!own)
             return LI_E_NOMEM;

@@ -100,7 +100,8 @@ static li_status begin_running(li_engine *engine, int is_prune, li_error *err)
         return lii_no_memory(err, "the wiring");
     pthread_mutex_lock(&p->reviewing);
     if (!p->renewal.run) {
-        p->renewal = (lii_timer){ .run = renew_and_reconcile, .user = p, .is_passive = 1, .urgency = LII_URGENT_STORAGE };
+        p->renewal =
+            (lii_timer){ .run = renew_and_reconcile, .user = p, .is_passive = 1, .urgency = LII_URGENT_STORAGE };
         p->late = (lii_timer){ .run = renew_and_reconcile, .user = p, .is_passive = 1, .urgency = LII_URGENT_STORAGE };
     }
     atomic_store(&p->is_running, 1);

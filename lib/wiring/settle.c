@@ -99,7 +99,8 @@ int lii_option_is_stale(li_engine *engine, const lii_option *option)
 
     if (lii_program_declares(engine, lii_option_name(option)) || !may_reset(engine, option))
         return 0;
-    return lii_claim_read(engine, option, &claim, NULL) == LI_OK && claim_holds(&claim) && !is_set_by_long_call(engine, option);
+    return lii_claim_read(engine, option, &claim, NULL) == LI_OK && claim_holds(&claim) &&
+           !is_set_by_long_call(engine, option);
 }
 
 /* The claim of a value that somebody has set again as kept is removed. */
@@ -117,7 +118,8 @@ static li_status end_option(lii_review *review, const lii_option *option, const 
     if (is_set_by_long_call(engine, option))
         return lii_claim_remove(engine, option, review->err);
     status = lii_option_reset(engine, option, &why);
-    return status == LI_OK ? lii_option_note_end(engine, option, review->err) : check_change(review, option, status, &why);
+    return status == LI_OK ? lii_option_note_end(engine, option, review->err)
+                           : check_change(review, option, status, &why);
 }
 
 /* ---- reconciling */

@@ -89,11 +89,13 @@ static li_status map_source(li_engine *engine, const char *function, int32_t typ
 li_status li_function_on_queue(li_engine *engine, const char *function, const char *source, const li_mapping_spec *spec,
                                li_error *err)
 {
-    return lii_function_note_wiring(engine, function, map_source(engine, function, LI_RESOURCE_QUEUE, source, spec, err));
+    return lii_function_note_wiring(engine, function,
+                                    map_source(engine, function, LI_RESOURCE_QUEUE, source, spec, err));
 }
 
 li_status li_function_on_stream(li_engine *engine, const char *function, const char *source,
                                 const li_mapping_spec *spec, li_error *err)
 {
-    return lii_function_note_wiring(engine, function, map_source(engine, function, LI_RESOURCE_STREAM, source, spec, err));
+    return lii_function_note_wiring(engine, function,
+                                    map_source(engine, function, LI_RESOURCE_STREAM, source, spec, err));
 }

@@ -46,7 +46,8 @@ void lii_overdue_report(li_invocation *inv)
 {
     lii_log(inv->engine->logger, LI_LOG_WARN,
             "%s %s: the handler has outlasted its timeout of %llu ms; its attempt lasts until it returns",
-            inv->function->name, li_invocation_get_request_id(inv), (unsigned long long)(inv->code->timeout_ns / LI_MS_NS));
+            inv->function->name, li_invocation_get_request_id(inv),
+            (unsigned long long)(inv->code->timeout_ns / LI_MS_NS));
     inv->engine->slot_users->overdue(inv);
 }
 

@@ -132,7 +132,8 @@ static lii_code *set_own_locked(li_function *function, uint32_t timeout_ms, lii_
     lii_code *old = function->latest.locked.code;
     uint64_t timeout_ns = (timeout_ms ? timeout_ms : old->timeout_ms) * LI_MS_NS;
     const char *before = handlers_attributes_locked(function, function->locked.own_attributes);
-    int is_same = timeout_ns == old->timeout_ns && strcmp(before, handlers_attributes_locked(function, attributes)) == 0;
+    int is_same = timeout_ns == old->timeout_ns &&
+                  strcmp(before, handlers_attributes_locked(function, attributes)) == 0;
 
     lii_function_drop_own_locked(function);
     function->locked.own_attributes = attributes;

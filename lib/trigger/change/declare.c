@@ -66,7 +66,8 @@ static li_status number_call_locked(trigger_call *c)
     c->group = get_entry_locked(c->registry, c->id);
     if (!c->group)
         return LI_E_NOMEM;
-    for (uint64_t n = 1; c->group->n_calls == 0 && (t = lii_trigger_find(c->registry, numbered_id(c->group, n, c->id))); n++)
+    for (uint64_t n = 1; c->group->n_calls == 0 && (t = lii_trigger_find(c->registry, numbered_id(c->group, n, c->id)));
+         n++)
         if (t->origin == LII_ORIGIN_GUESSED)
             t->origin = LII_ORIGIN_INFERRED;
     c->entry = get_entry_locked(c->registry, numbered_id(c->group, c->group->n_calls + 1, c->id).ptr);
@@ -263,12 +264,14 @@ static li_status check_default_id(const trigger_call *c, li_error *err)
 {
     const li_trigger *old = c->origin == LII_ORIGIN_PENDING ? lii_trigger_find(c->registry, c->spec.id) : NULL;
 
-    if (!old || old->is_restored || !lii_firing_of(old) || strcmp(old->id, old->journal_name) != 0 || !lii_trigger_is_own(old))
+    if (!old || old->is_restored || !lii_firing_of(old) || strcmp(old->id, old->journal_name) != 0 ||
+        !lii_trigger_is_own(old))
         return LI_OK;
-    return lii_error(err, LI_E_CONFLICT, LI_DETAIL_NONE, old->id,
-                     "%s already has a schedule with the function's name as its ID; give the second schedule its own ID, "
-                     "or remove the first if you mean to change it",
-                     old->id);
+    return lii_error(
+        err, LI_E_CONFLICT, LI_DETAIL_NONE, old->id,
+        "%s already has a schedule with the function's name as its ID; give the second schedule its own ID, "
+        "or remove the first if you mean to change it",
+        old->id);
 }
 
 static li_status store_call(trigger_call *c, li_error *err)
@@ -317,8 +320,10 @@ static li_status note_declaration(const trigger_call *c, uint64_t outdated, li_e
 {
     const li_trigger *t = c->trigger;
     lii_wiring wiring = lii_trigger_wiring(t);
-    lii_declaration d = { LII_WIRING_TRIGGER, wiring.name, wiring.slot, lii_trigger_content(t),
-                          t->origin == LII_ORIGIN_PENDING, lii_slice(t->id, LI_Z), { NULL, 0 } };
+    lii_declaration d = {
+        LII_WIRING_TRIGGER,     wiring.name, wiring.slot, lii_trigger_content(t), t->origin == LII_ORIGIN_PENDING,
+        lii_slice(t->id, LI_Z), { NULL, 0 }
+    };
     li_status status;
     lii_buf row;
 

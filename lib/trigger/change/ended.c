@@ -137,7 +137,8 @@ void lii_triggers_migrate(li_engine *engine)
         status = lii_rows_write(&changes, &err);
     if (status != LI_OK && marks.n > 0)
         lii_log(lii_engine_logger(engine), LI_LOG_WARN,
-                "cannot remove the old versions of edited triggers, so they fire until their program runs: %s", err.text);
+                "cannot remove the old versions of edited triggers, so they fire until their program runs: %s",
+                err.text);
     lii_rows_fini(&marks);
     lii_rows_fini(&changes);
 }

@@ -53,7 +53,7 @@ void lii_swap_commit(lii_swap *swap);
 li_status lii_swap_apply(lii_swap *swap, const char *why, li_error *err);
 
 /* Ends the triggers that are in the way of t, as far as may_end allows, and no more than necessary. */
-void lii_swap_displace_locked(lii_swap *swap, const li_trigger *t, int (*may_end)(const void *user, const li_trigger *other),
-                              const void *user);
+void lii_swap_displace_locked(lii_swap *swap, const li_trigger *t,
+                              int (*may_end)(const void *user, const li_trigger *other), const void *user);
 
 #endif

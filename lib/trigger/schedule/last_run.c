@@ -19,7 +19,8 @@ static void take_last_run(void *last_ms, const char *data, size_t len)
 /* A damaged row counts as none, so that it cannot hold up the other schedules. */
 li_status lii_last_run_read(const li_trigger *t, uint64_t *last_ms)
 {
-    li_status status = lii_store_get(t->engine, LII_S(LII_LAST_RUN_TABLE), lii_slice(t->id, LI_Z), take_last_run, last_ms);
+    li_status status =
+        lii_store_get(t->engine, LII_S(LII_LAST_RUN_TABLE), lii_slice(t->id, LI_Z), take_last_run, last_ms);
 
     return status == LI_E_NOT_FOUND || status == LI_E_CORRUPT ? LI_OK : status;
 }
