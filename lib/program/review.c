@@ -36,7 +36,7 @@ int lii_review_ends(const lii_review *review, const lii_wiring *w)
         return 0;
     if (lii_program_declares(review->engine, w->slot) && !lii_review_yields(review, w->slot))
         return 1;
-    if (lii_review_is_listed(review, w->name) || (w->is_older && !review->is_prune))
+    if (lii_review_is_listed(review, w->slot) || (w->is_older && !review->is_prune))
         return 0;
     if (stage == LII_FUNCTION_UNREGISTERED)
         return review->is_prune && !li_settings_is_shared(review->engine);

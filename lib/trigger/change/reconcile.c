@@ -95,7 +95,8 @@ static li_status end_unread_row(trigger_review *v, const li_store_change *stored
     lii_origin origin = lii_trigger_row_origin(row);
     char function[LII_FUNCTION_MAX + 1] = "";
     uint64_t name = lii_trigger_row_name(stored->key.ptr, row);
-    const lii_wiring wiring = { function, name, name, origin == LII_ORIGIN_NAMED };
+    uint64_t slot = lii_row_u64(row, "slot");
+    const lii_wiring wiring = { function, name, slot ? slot : name, origin == LII_ORIGIN_NAMED };
     li_status status;
     lii_rows rows;
 

@@ -61,6 +61,8 @@ void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origi
         lii_json_member_u64(&w, "stored_ms", t->stored_ms);
     if (origin != LII_ORIGIN_GUESSED)
         lii_json_member_string(&w, "origin", origin_names[origin], LI_Z);
+    if (origin == t->origin && origin >= LII_ORIGIN_NUMBERED) /* for a process that lacks its kind */
+        lii_json_member_u64(&w, "slot", lii_trigger_wiring(t).slot);
     if (t->unique_key.ptr)
         write_unique_key(&w, t->unique_key);
     lii_json_key(&w, "options");
