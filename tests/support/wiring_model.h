@@ -1,489 +1,557 @@
-/* wiring_model.h - edits a program at random, and starts and kills it on one storage. After each prune, its wiring must
- * be that of the same program on a new engine, and what it has set at run time must still be there. Between prunes, a
- * process that only sends and a second service must fire the last version of each call, also after a rollback.
- * WIRING_SEED=N chooses other edits. */
+/* wiring_model.h - starts, stops and kills versions of a program at random, and compares them with wiring_rules.h after
+ * each step: what fires and where, what is stored, and what the handlers see.
+ *
+ * A failure names its seed and its step. WIRING_SEED=N chooses other seeds, and WIRING_TRACE=1 prints each step. */
 #ifndef TESTS_SUPPORT_WIRING_MODEL_H
 #define TESTS_SUPPORT_WIRING_MODEL_H
 
-#include <stdarg.h>
-#include <stdlib.h>
+#include "support/wiring_lines.h"
+#include "support/wiring_rules.h"
 
-#include <lambdainvoke/services.h>
+enum { N_VERSIONS = 4, MAX_CUSTOMERS = 2 };
 
-#include "support/wiring_rig.h"
-
-enum { ON_UPLOAD, ON_ROUTE, ON_TOPIC, ON_RULE, ON_RATE, ON_QUEUE, NAMED, VARIABLE, NUMBER, TARGET, CONFIG, N_CALLS };
-enum { N_LINES = 3 * N_CALLS, N_FUNCTIONS = 3, N_FACTS = 150, FACT_SIZE = 500 };
-
-/* A call has three subjects, such as buckets. Each has one line, so that the program never conflicts with itself. */
-typedef struct program_line {
-    unsigned call, subject;
-    unsigned function; /* the line is deleted if that is not registered */
-    unsigned value;
-} program_line;
-
-/* The trigger that an `on` call has declared last. */
-typedef struct current_trigger {
-    program_line line;
-    unsigned position; /* among the program's calls for that function and kind */
-    unsigned n_equal;  /* of the calls before it, those with the same content */
-} current_trigger;
-
-/* The last one belongs to the second service. */
-static const char *const function_names[N_FUNCTIONS + 1] = { "ship", "bill", "mail", "audit" };
-static const char *const subjects[] = { "red", "green", "blue" };
+static const char *const functions[N_FUNCTIONS] = { "mail", "bill" };
+static const char *const slot_names[N_SLOTS] = { "news",    "sales",    "timer",   "named",      "orders",
+                                                 "refunds", "variable", "timeout", "concurrency" };
+static const char *const colors[KEPT_VALUE + 1] = { "", "red", "green", "blue", "kept" };
 
 static struct {
-    uint64_t random;
-    program_line lines[N_LINES];
-    unsigned versions[N_FUNCTIONS + 1]; /* of the registrations; 0: there is none */
-    char facts[N_FACTS][FACT_SIZE];
-    size_t n_facts;
-    int with_ids;
-    current_trigger current[N_FACTS];
-    size_t n_current;
-    int kill_at_line;                 /* counts from 1; 0: none */
-    li_engine *(*open_watcher)(void); /* a process that stays open beside the others; NULL: the storage has one owner */
-    li_engine *watcher;
+    unsigned seed;
+    int step;
+    int n_workers;
+    program versions[N_VERSIONS];
+    row_state customers[N_FUNCTIONS][MAX_CUSTOMERS]; /* schedules from run time */
+    char waiting[N_FUNCTIONS][TEXT_SIZE];            /* the jobs that have not run, as words for expect_runs */
 } model;
 
-static unsigned draw(unsigned n)
+#define EXPECT(got, expected, p, function, slot) \
+    ck_assert_msg((got) == (expected), "%s: in %c, %s of %s: expected %s to be %d, but it is %d", site.where, (p)->name, \
+                  slot_names[slot], functions[function], #got, (int)(expected), (int)(got))
+
+__attribute__((format(printf, 1, 2))) static void tell(const char *format, ...)
 {
-    model.random = model.random * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-    return (unsigned)(model.random >> 33) % n;
-}
-
-static void edit_program(unsigned n_edits)
-{
-    if (draw(3) == 0) {
-        unsigned function = draw(N_FUNCTIONS);
-
-        model.versions[function] = draw(3);
-    }
-    while (n_edits-- > 0) {
-        program_line *one = &model.lines[draw(N_LINES)];
-        program_line *other = &model.lines[draw(N_LINES)];
-        program_line edited = *one;
-
-        if (draw(3) == 0)
-            edited.value = draw(3);
-        else
-            edited.function = draw(N_FUNCTIONS + 1);
-        *one = *other;
-        *other = edited;
-    }
-}
-
-/* ---- the program */
-
-static li_status declare_trigger(const program_line *l, const char *function, const char *subject)
-{
-    char text[200];
-
-    switch (l->call) {
-    case ON_UPLOAD:
-        snprintf(text, sizeof text, "{\"bucket\":\"%s\",\"prefix\":\"%.*s\"}", subject, (int)l->value + 1, "in/");
-        return li_function_on(APP, function, "s3", text, &rig.err);
-    case ON_ROUTE:
-        snprintf(text, sizeof text, "GET /%s", subject);
-        return li_function_on_http(APP, function, text, &rig.err);
-    case ON_TOPIC:
-        snprintf(text, sizeof text, "{\"topic\":\"arn:aws:sns:us-east-1:000000000000:%s\"}", subject);
-        return li_function_on(APP, function, "sns", text, &rig.err);
-    case ON_RULE:
-        snprintf(text, sizeof text, "{\"ruleName\":\"%s\",\"pattern\":{\"source\":[\"%u\"]}}", subject, l->value);
-        return li_function_on(APP, function, "events", text, &rig.err);
-    case ON_RATE:
-        snprintf(text, sizeof text, "rate(%u hours)", l->value + 2);
-        return li_function_on_schedule(APP, function, text, &rig.err);
-    default:
-        snprintf(text, sizeof text, "rate(%u days)", l->value + 2);
-        put_schedule(function, subject, text);
-        return LI_OK;
-    }
-}
-
-static li_status run_line(const program_line *l)
-{
-    static const int32_t numbers[] = { LI_OPTION_TIMEOUT_MS, LI_OPTION_CONCURRENCY, LI_OPTION_RETRIES };
-    static const int32_t targets[] = { LI_OPTION_DEAD_LETTER, LI_OPTION_ON_SUCCESS, LI_OPTION_ON_FAILURE };
-    static const char *const queues[] = { QUEUE_ARN("red"), QUEUE_ARN("green"), QUEUE_ARN("blue") };
-    const char *function = function_names[l->function];
-    li_event_config config = LI_EVENT_CONFIG_INIT;
-    li_mapping_spec mapping = LI_MAPPING_SPEC_INIT;
-
-    switch (l->call) {
-    case ON_QUEUE:
-        mapping.batch_size = l->value + 1;
-        return li_function_on_queue(APP, function, subjects[l->subject], &mapping, &rig.err);
-    case VARIABLE:
-        return li_function_set_variable(APP, function, subjects[l->subject], &"\"12"[l->value], &rig.err);
-    case NUMBER:
-        return li_function_set_option(APP, function, numbers[l->subject], l->value + 10, NULL, &rig.err);
-    case TARGET:
-        return li_function_set_option(APP, function, targets[l->subject], 0, queues[l->value], &rig.err);
-    case CONFIG:
-        if (l->subject == 0)
-            return li_function_set_option(APP, function, LI_OPTION_RECURSION, l->value % 2, NULL, &rig.err);
-        if (l->subject == 1)
-            return li_function_set_option(APP, function, LI_OPTION_MAX_AGE_S, l->value + 600, NULL, &rig.err);
-        config.backoff_ms = config.backoff_max_ms = config.jitter_percent = l->value + 1;
-        return li_function_configure(APP, function, &config, &rig.err);
-    default:
-        return declare_trigger(l, function, subjects[l->subject]);
-    }
-}
-
-static void declare_program(void)
-{
-    open_app();
-    for (int i = 0; i < 3; i++)
-        MUST(li_local_queue_add(APP, subjects[i], NULL, 0, &rig.err));
-    for (int i = 0; i < N_FUNCTIONS; i++) {
-        li_function_spec spec = LI_FUNCTION_SPEC_INIT;
-
-        spec.name = li_z(function_names[i]);
-        spec.handler = note_run;
-        if (model.versions[i] == 2) {
-            spec.timeout_ms = 9000;
-            spec.dead_letter_target = li_z(QUEUE_ARN("red"));
-            spec.attributes = li_z("{\"Environment\":{\"Variables\":{\"red\":\"registered\"}}}");
-        }
-        if (model.versions[i] > 0)
-            MUST(li_function_add_with(APP, &spec, &rig.err));
-    }
-    for (int i = 0; i < N_LINES; i++) {
-        if (i + 1 == model.kill_at_line)
-            raise(SIGKILL);
-        if (model.versions[model.lines[i].function] > 0)
-            MUST(run_line(&model.lines[i]));
-    }
-}
-
-static void start_program(void)
-{
-    declare_program();
-    MUST(li_engine_prune(APP, &rig.err));
-}
-
-static void kill_a_start(void)
-{
-    watched.kill_at = 1 + (int)draw(24);
-    in_killed_process(start_program);
-    watched.kill_at = 0;
-}
-
-static void kill_between_lines(void)
-{
-    model.kill_at_line = 1 + (int)draw(N_LINES);
-    in_killed_process(declare_program);
-    model.kill_at_line = 0;
-}
-
-/* ---- what can be seen of its wiring */
-
-__attribute__((format(printf, 1, 2))) static void add_fact(const char *format, ...)
-{
+    char text[150];
     va_list arguments;
 
-    ck_assert_uint_lt(model.n_facts, N_FACTS);
     va_start(arguments, format);
-    vsnprintf(model.facts[model.n_facts++], FACT_SIZE, format, arguments);
+    vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    snprintf(site.where, sizeof site.where, "seed %u, step %d (%s)", model.seed, model.step, text);
+    if (wait_setting("WIRING_TRACE"))
+        fprintf(stderr, "%3d s: %s\n", (int)(site.elapsed_ms / 1000), site.where);
 }
 
-static void add_trigger_fact(void *user, const li_trigger_info *t)
+/* ---- programs */
+
+static int timeout_of(int value)
 {
-    (void)user;
-    if (strncmp(t->id, "customer", 8) == 0 && !model.with_ids)
+    return REGISTERED_TIMEOUT_MS + 1000 * value;
+}
+
+static int value_of(const char *color)
+{
+    for (int value = 0; value <= KEPT_VALUE; value++)
+        if (strcmp(colors[value], color) == 0)
+            return value;
+    return -1;
+}
+
+/* A queue has one reader in a program, so that the test knows which function gets a message. */
+static void edit_line(program *version)
+{
+    int function = (int)draw(N_FUNCTIONS);
+    int slot = (int)draw(N_SLOTS);
+
+    if (!version->registers[function])
         return;
-    add_fact("%s: %s %.*s %d %s", t->function, t->kind, (int)t->options_len, t->options, t->is_enabled,
-             t->warning ? t->warning : "");
-    if (model.with_ids)
-        add_fact("%s %llu %.*s", t->id, (unsigned long long)t->created_ms, (int)t->options_len, t->options);
+    for (int other = 0; other < N_FUNCTIONS && is_mapping(slot); other++)
+        version->values[other][slot] = NONE;
+    version->values[function][slot] = draw(3) == 0 ? NONE : 1 + (int)draw(N_VALUES - 1);
 }
 
-static void add_mapping_fact(void *user, const li_mapping_info *m)
+static void edit_program(program *version, int n_edits)
 {
-    (void)user;
-    add_fact("%s: %s %u %s %s", m->function, m->source_arn, m->batch_size, m->state, model.with_ids ? m->uuid : "");
-}
-
-static void add_function_facts(const char *name)
-{
-    li_event_config_info c = { .size = sizeof c };
-    li_function_info f = describe(name);
-
-    add_fact("%s: function %u %d %d %s", name, f.timeout_ms, (int)f.reserved_concurrency, f.recursive_loop,
-             f.dead_letter_target);
-    if (li_event_config_get(APP, name, LI_Z, NULL, 0, &c, NULL) == LI_OK)
-        add_fact("%s: config %d %d %d %d %d %s,%s", name, (int)c.max_retries, (int)c.max_age_s, (int)c.backoff_ms,
-                 (int)c.backoff_max_ms, (int)c.jitter_percent, c.on_success, c.on_failure);
-    for (int i = 0; i < 3; i++) {
-        const char *variable = strstr(attributes_of(name), subjects[i]);
-
-        if (variable)
-            add_fact("%s: variable %.*s", name, (int)strcspn(variable, ",}"), variable);
+    for (int function = 0; function < N_FUNCTIONS; function++) {
+        version->registers[function] = draw(5) > 0;
+        if (!version->registers[function])
+            memset(version->values[function], 0, sizeof version->values[function]);
     }
+    version->prunes = draw(4) == 0;
+    while (n_edits-- > 0)
+        edit_line(version);
 }
 
-static int compare_facts(const void *a, const void *b)
+static const char *describe_program(const program *version)
 {
-    return strcmp(a, b);
-}
+    static char text[TEXT_SIZE];
 
-static void collect_facts(int with_ids)
-{
-    memset(model.facts, 0, sizeof model.facts);
-    model.n_facts = 0;
-    model.with_ids = with_ids;
-    li_trigger_each(APP, NULL, 0, add_trigger_fact, NULL);
-    li_mapping_each(APP, add_mapping_fact, NULL);
-    for (int i = 0; i < N_FUNCTIONS; i++)
-        if (model.versions[i] > 0)
-            add_function_facts(function_names[i]);
-    for (int i = 0; i < 3; i++)
-        add_fact("an upload to %s fires %d", subjects[i], (int)upload(APP, subjects[i]));
-    qsort(model.facts, model.n_facts, FACT_SIZE, compare_facts);
-}
-
-static char expected_facts[N_FACTS][FACT_SIZE];
-
-static void check_expected(int round, const char *reference, const char *subject)
-{
-    for (int i = 0; i < N_FACTS; i++)
-        ck_assert_msg(strcmp(expected_facts[i], model.facts[i]) == 0, "round %d: %s has \"%s\", but %s \"%s\"", round,
-                      reference, expected_facts[i], subject, model.facts[i]);
-}
-
-/* Compares the engine with the one whose facts were collected last. */
-static void check_facts(int round, const char *reference)
-{
-    memcpy(expected_facts, model.facts, sizeof expected_facts);
-    collect_facts(model.with_ids);
-    check_expected(round, reference, "this one");
-}
-
-/* ---- the triggers that fire in other processes */
-
-static int is_same_content(const program_line *a, const program_line *b)
-{
-    int has_value = a->call != ON_ROUTE && a->call != ON_TOPIC;
-
-    if (a->call != b->call || a->function != b->function)
-        return 0;
-    return (a->call == ON_RATE || a->subject == b->subject) && (!has_value || a->value == b->value);
-}
-
-/* A trigger is no longer current there if it has moved to this call, conflicts with it, or is another version of it. */
-static int gives_way(const current_trigger *old, const current_trigger *t)
-{
-    int shares_rule = t->line.call == ON_RULE && old->line.value == t->line.value;
-    int is_exclusive = t->line.call != ON_TOPIC && t->line.call != ON_RATE && !shares_rule;
-
-    if (old->line.call != t->line.call)
-        return 0;
-    if (is_same_content(&old->line, &t->line) && old->n_equal == t->n_equal)
-        return 1;
-    if (is_exclusive && old->line.subject == t->line.subject)
-        return 1;
-    return old->line.function == t->line.function && old->position == t->position;
-}
-
-static void make_current(const current_trigger *t)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < model.n_current; i++)
-        if (!gives_way(&model.current[i], t))
-            model.current[n++] = model.current[i];
-    model.current[n] = *t;
-    model.n_current = n + 1;
-}
-
-static void make_program_current(void)
-{
-    for (int i = 0; i < N_LINES; i++) {
-        current_trigger t = { .line = model.lines[i] };
-
-        if (t.line.call > ON_RATE || model.versions[t.line.function] == 0)
+    text[0] = '\0';
+    for (int function = 0; function < N_FUNCTIONS; function++) {
+        if (!version->registers[function])
             continue;
-        for (int k = 0; k < i; k++) {
-            if (model.lines[k].call == t.line.call && model.lines[k].function == t.line.function)
-                t.position++;
-            if (is_same_content(&model.lines[k], &t.line))
-                t.n_equal++;
-        }
-        make_current(&t);
+        append(text, " %s=", functions[function]);
+        for (int slot = 0; slot < N_SLOTS; slot++)
+            append(text, "%d", version->values[function][slot]);
+    }
+    return text;
+}
+
+static void set_value(process *p, int function, int slot, int value)
+{
+    if (slot == VARIABLE)
+        set_variable(p, functions[function], colors[value]);
+    else if (slot == TIMEOUT)
+        set_option(p, functions[function], LI_OPTION_TIMEOUT_MS, timeout_of(value));
+    else
+        set_option(p, functions[function], LI_OPTION_CONCURRENCY, AMPLE + value);
+}
+
+/* A named schedule has one tag in all versions, because either may run during the 5 seconds after a start or a stop. */
+static void run_line(process *p, int function, int slot, int value)
+{
+    const char *name = functions[function];
+    char tag[WORD_SIZE];
+
+    if (is_setting(slot)) {
+        set_value(p, function, slot, value);
+    } else if (is_mapping(slot)) {
+        on_queue(p, name, slot_names[slot], value);
+    } else if (slot == TIMER) {
+        on_schedule(p, name, colors[value]);
+    } else if (slot == NAMED_TIMER) {
+        snprintf(tag, sizeof tag, "named> <version-%s", colors[value]);
+        schedule(p, name, name, tag);
+    } else {
+        on_topic(p, name, slot_names[slot], colors[value]);
     }
 }
 
-/* Only the IDs of `on` calls have a dash. */
-static void add_firing_fact(void *user, const li_trigger_info *t)
+static void run_program(process *p, const program *version)
 {
-    (void)user;
-    if (strchr(t->id, '-') && !(t->warning && strstr(t->warning, "does not fire")))
-        add_fact("%s: %s %.*s", t->function, t->kind, (int)t->options_len, t->options);
+    open_process(p);
+    need_queue(p, slot_names[ORDERS]);
+    need_queue(p, slot_names[REFUNDS]);
+    for (int function = 0; function < N_FUNCTIONS; function++) {
+        if (version->registers[function])
+            add(p, functions[function]);
+        for (int slot = 0; slot < N_SLOTS; slot++)
+            if (version->values[function][slot] != NONE)
+                run_line(p, function, slot, version->values[function][slot]);
+    }
+    if (version->prunes)
+        prune(p);
+    run(p);
 }
 
-static void collect_firing(li_engine *engine)
+/* ---- what must run */
+
+static void expect_job(int function, const char *tag)
 {
-    memset(model.facts, 0, sizeof model.facts);
-    model.n_facts = 0;
-    MUST(li_services_add(engine, &rig.err));
-    MUST(li_settings_refresh(engine, &rig.err));
-    li_trigger_each(engine, NULL, 0, add_firing_fact, NULL);
-    for (int i = 0; i < 3; i++)
-        add_fact("an upload to %s fires %d", subjects[i], (int)upload(engine, subjects[i]));
-    qsort(model.facts, model.n_facts, FACT_SIZE, compare_facts);
+    append(model.waiting[function], " %s:%s", functions[function], tag);
 }
 
-static void expect_current(void)
+/* However many runs a schedule has missed, it makes one. */
+static void expect_run_if_due(row_state *row, int function, const char *tag)
 {
-    watched.is_in_memory = 1;
-    open_app();
-    watched.is_in_memory = 0;
-    for (int i = 0; i <= N_FUNCTIONS; i++)
-        MUST(li_function_add(APP, function_names[i], note_run, NULL, &rig.err));
-    for (size_t i = 0; i < model.n_current; i++)
-        MUST(run_line(&model.current[i].line));
-    collect_firing(APP);
-    memcpy(expected_facts, model.facts, sizeof expected_facts);
-    rig_close();
-}
-
-static void check_senders(int round, const char *subject)
-{
-    expect_current();
-    open_app();
-    collect_firing(APP);
-    check_expected(round, "the model", subject);
-    rig_close();
-    if (!model.watcher)
+    if (!row->exists || row->is_disabled || row->done_minute == minute_in(0))
         return;
-    collect_firing(model.watcher);
-    check_expected(round, "the model", "a running sender");
+    row->done_minute = minute_in(0);
+    expect_job(function, tag);
 }
 
-static void check_second_service(int round)
+static int is_any_running(void)
 {
-    current_trigger own = { .line = { .call = ON_TOPIC, .subject = draw(3), .function = N_FUNCTIONS } };
-
-    make_current(&own);
-    expect_current();
-    open_app();
-    MUST(li_function_add(APP, function_names[N_FUNCTIONS], note_run, NULL, &rig.err));
-    MUST(run_line(&own.line));
-    collect_firing(APP);
-    check_expected(round, "the model", "a second service");
-    rig_close();
+    for (process *p = A; p <= OUTSIDER; p++)
+        if (p->is_running)
+            return 1;
+    return 0;
 }
 
-static void deploy_without_prune(void)
+static void expect_due_schedules(void)
 {
-    declare_program();
-    li_engine_drain(APP); /* so that the jobs and messages stay */
-    run_what_is_due();
-    rig_close();
-    make_program_current();
-}
-
-/* The program has just pruned. No engine may be open during a kill. */
-static void check_rollout(int round)
-{
-    program_line lines[N_LINES];
-    unsigned versions[N_FUNCTIONS + 1];
-
-    memcpy(lines, model.lines, sizeof lines);
-    memcpy(versions, model.versions, sizeof versions);
-    model.n_current = 0;
-    make_program_current();
-    edit_program(6);
-    kill_between_lines();
-    deploy_without_prune();
-    kill_between_lines();
-    model.watcher = model.open_watcher ? model.open_watcher() : NULL;
-    check_senders(round, "a sender after a killed start");
-    check_second_service(round);
-    if (draw(2) == 0) { /* a rollback */
-        memcpy(model.lines, lines, sizeof lines);
-        memcpy(model.versions, versions, sizeof versions);
-    } else {
-        edit_program(6);
+    for (int function = 0; function < N_FUNCTIONS; function++) {
+        for (int value = 1; value < N_VALUES; value++)
+            if (is_declared_anywhere(function, TIMER, value))
+                expect_run_if_due(row_of(function, TIMER, value), function, colors[value]);
+        if (is_declared_anywhere(function, NAMED_TIMER, NONE))
+            expect_run_if_due(row_of(function, NAMED_TIMER, NONE), function, "named");
+        for (int i = 0; i < MAX_CUSTOMERS && is_any_running(); i++)
+            expect_run_if_due(&model.customers[function][i], function, "customer");
     }
-    deploy_without_prune();
-    check_senders(round, "a sender after a second deployment");
-    MUST(li_engine_free(model.watcher));
 }
 
-/* ---- calls at run time */
-
-static void serve_customer(int round)
+/* Returns a process that declares nothing, unless the storage has one owner and that is running. */
+static process *operator_process(void)
 {
-    char id[32];
-
-    snprintf(id, sizeof id, "customer%d", round);
-    put_schedule("job", id, "rate(7 days)");
-    MUST(li_function_set_option(APP, "job", LI_OPTION_CONCURRENCY, round + 1, NULL, &rig.err));
+    if (!site.is_shared && A->engine)
+        return A;
+    if (!OUTSIDER->engine)
+        open_process(OUTSIDER);
+    return OUTSIDER;
 }
 
-static void check_customers(int n_rounds)
+static process *any_process(void)
 {
-    ck_assert_int_eq((int)li_trigger_each(APP, "job", LI_Z, add_firing_fact, NULL), n_rounds);
-    ck_assert_int_eq(describe("job").reserved_concurrency, n_rounds > 0 ? n_rounds : LI_UNRESERVED);
+    process *p = &site.processes[draw(N_PROCESSES)];
+
+    return p->engine ? p : operator_process();
 }
 
-/* ---- the test */
-
-static void run_round(int round)
+/* The jobs of a function without a running handler wait. */
+static void compare_runs(void)
 {
-    edit_program(8);
-    if (draw(3) == 0) { /* a version that does not prune */
-        declare_program();
-        rig_close();
-    } else {
-        kill_a_start();
+    char words[TEXT_SIZE] = "";
+
+    expect_due_schedules();
+    for (int function = 0; function < N_FUNCTIONS; function++) {
+        if (!is_registered_anywhere(function))
+            continue;
+        append(words, "%s", model.waiting[function]);
+        model.waiting[function][0] = '\0';
     }
-    edit_program(draw(12));
-    watched.is_in_memory = 1;
-    declare_program();
-    collect_facts(0);
-    rig_close();
-    watched.is_in_memory = 0;
-    start_program();
-    check_facts(round, "a new engine");
-    check_customers(round);
-    serve_customer(round);
-    MUST(li_message_send(APP, "red", "stays", &rig.err));
-    MUST(li_invoke_event(APP, "job", LI_Z, "{}", LI_Z, NULL, NULL, &rig.err));
-    collect_facts(1);
-    rig_close();
-    kill_a_start();
-    start_program();
-    ck_assert_int_eq(watched.n_removals, 0);
-    check_facts(round, "the previous run");
-    rig_close();
-    check_rollout(round);
+    expect_runs(words);
 }
 
-static void run_model(unsigned seed, int n_rounds)
+static void compare_waiting_jobs(void)
 {
-    const char *given = getenv("WIRING_SEED");
-    li_resource queue = LI_RESOURCE_INIT;
-    li_metrics metrics = LI_METRICS_INIT;
+    for (int function = 0; function < N_FUNCTIONS; function++) {
+        int n_expected = count_words(model.waiting[function]);
+        process *p = any_process();
 
-    model.random = seed + 1000 * strtoull(given ? given : "0", NULL, 10);
-    for (unsigned i = 0; i < N_LINES; i++)
-        model.lines[i] = (program_line){ i / 3, i % 3, draw(N_FUNCTIONS + 1), 0 };
-    for (int i = 0; i < N_FUNCTIONS; i++)
-        model.versions[i] = 1;
-    for (int round = 0; round < n_rounds; round++)
-        run_round(round);
-    open_app();
-    MUST(li_resource_find(APP, LI_RESOURCE_QUEUE, "red", &queue, &rig.err));
-    ck_assert_int_eq((int)li_local_queue_count(queue.queue), n_rounds);
-    MUST(li_metrics_get(APP, "job", LI_Z, &metrics));
-    ck_assert_int_eq((int)metrics.pending, n_rounds);
+        WAIT_WHILE(count_jobs(p, functions[function]) < n_expected)
+            step_all();
+        ck_assert_msg(count_jobs(p, functions[function]) == n_expected, "%s: more jobs wait than \"%s\"", site.where,
+                      model.waiting[function]);
+    }
+}
+
+/* ---- what each process must see */
+
+static void compare_subscription(process *p, int function, int slot)
+{
+    int value = rules.slots[function][slot].value;
+    trigger_search found = find_triggers(p, functions[function], "sns", slot_names[slot]);
+
+    EXPECT(found.n, value != NONE, p, function, slot);
+    if (value == NONE)
+        return;
+    EXPECT(found.last.is_enabled, !row_of(function, slot, value)->is_disabled, p, function, slot);
+}
+
+static void compare_named_schedule(process *p, int function)
+{
+    int stored = NONE;
+
+    for (int value = 1; value < N_VALUES; value++) {
+        char text[WORD_SIZE];
+
+        snprintf(text, sizeof text, "<version-%s>", colors[value]);
+        if (find_triggers(p, functions[function], "schedule", text).n > 0)
+            stored = value;
+    }
+    EXPECT(stored, rules.slots[function][NAMED_TIMER].value, p, function, NAMED_TIMER);
+}
+
+static void compare_stored(process *p, int function)
+{
+    const slot_state *slots = rules.slots[function];
+    li_function_info info = describe(p, functions[function]);
+    int variable = value_of(stored_variable(p, functions[function], "DRY_RUN"));
+    int concurrency = info.reserved_concurrency == LI_UNRESERVED ? NONE : (int)info.reserved_concurrency - AMPLE;
+
+    compare_subscription(p, function, NEWS);
+    compare_subscription(p, function, SALES);
+    compare_named_schedule(p, function);
+    for (int slot = ORDERS; slot <= REFUNDS; slot++) {
+        mapping_search found = find_mappings(p, functions[function], slot_names[slot]);
+
+        EXPECT(found.n, slots[slot].value != NONE, p, function, slot);
+        EXPECT((int)found.last.batch_size, slots[slot].value, p, function, slot);
+    }
+    EXPECT(variable, slots[VARIABLE].value, p, function, VARIABLE);
+    EXPECT((int)info.timeout_ms, timeout_of(slots[TIMEOUT].value), p, function, TIMEOUT);
+    EXPECT(concurrency, slots[CONCURRENCY].value, p, function, CONCURRENCY);
+}
+
+static void compare_handler(process *p, const presence *own, int function)
+{
+    int seen = value_of(seen_variable(p, functions[function]));
+
+    EXPECT(seen, value_seen_by(own, function, VARIABLE), p, function, VARIABLE);
+    EXPECT(site.timeout_ms, timeout_of(value_seen_by(own, function, TIMEOUT)), p, function, TIMEOUT);
+}
+
+/* A schedule's job may run anywhere, so only the counter shows which process has fired it. */
+static void compare_firings(process *p, const presence *own, int function)
+{
+    const int *values = own->program.values[function];
+
+    for (int value = 1; value < N_VALUES; value++) {
+        char text[WORD_SIZE];
+
+        snprintf(text, sizeof text, "<%s>", colors[value]);
+        if (values[TIMER] != value)
+            EXPECT(find_triggers(p, functions[function], "schedule", text).last.deliveries, 0, p, function, TIMER);
+    }
+    if (values[NAMED_TIMER] == NONE)
+        EXPECT(find_triggers(p, functions[function], "schedule", "<named>").last.deliveries, 0, p, function,
+               NAMED_TIMER);
+}
+
+static void compare_reader(process *p, const presence *own, int slot)
+{
+    const char *reader = NULL;
+
+    for (int function = 0; function < N_FUNCTIONS; function++)
+        if (own->program.values[function][slot] != NONE && !row_of(function, slot, NONE)->is_disabled)
+            reader = functions[function];
+    expect_reader(p, slot_names[slot], reader);
+}
+
+static void compare_worker(process *p, const presence *own)
+{
+    for (int function = 0; function < N_FUNCTIONS; function++) {
+        if (own->program.registers[function])
+            compare_handler(p, own, function);
+        if (rules.is_known[function])
+            compare_firings(p, own, function);
+    }
+    compare_reader(p, own, ORDERS);
+    compare_reader(p, own, REFUNDS);
+}
+
+static void compare_all(void)
+{
+    compare_runs();
+    compare_waiting_jobs();
+    for (int function = 0; function < N_FUNCTIONS; function++)
+        if (rules.is_known[function])
+            compare_stored(any_process(), function);
+    for (presence *own = rules.presences; own < rules.presences + rules.n_presences; own++)
+        if (own->worker >= 0)
+            compare_worker(&site.processes[own->worker], own);
+    if (!site.is_shared)
+        stop(OUTSIDER);
+}
+
+/* ---- the steps */
+
+static void tick(void)
+{
+    site.first_to_step = draw(N_PROCESSES);
+    pass_tick();
+    note_tick(LAPSE_TICKS);
+    compare_runs();
+}
+
+/* Whether a newer program counts as running. With is_dead_only, it also has no process left to restore its wiring. */
+static int is_outranked(const program *version, int is_dead_only)
+{
+    for (presence *p = rules.presences; p < rules.presences + rules.n_presences; p++)
+        if (p->number > number_for(version) && (!is_dead_only || p->worker < 0))
+            return 1;
+    return 0;
+}
+
+/* Another process of a running program is more common than the versions alone would make it. */
+static const program *choose_version(void)
+{
+    if (rules.n_presences > 1 && draw(2) == 0)
+        return &rules.presences[draw((unsigned)rules.n_presences)].program;
+    return &model.versions[draw(N_VERSIONS)];
+}
+
+/* The calls of an old process write at once, and the rules give the newer program 5 seconds to undo that. */
+static void start_worker(int worker)
+{
+    const program *version = choose_version();
+    int needs_tick = is_outranked(version, 0);
+
+    if (is_outranked(version, 1) || rules.n_presences == MAX_PRESENCES)
+        return;
+    tell("start %c:%s%s", 'A' + worker, describe_program(version), version->prunes ? " prune" : "");
+    note_start(worker, version, minute_in(0));
+    if (version->prunes && !site.is_shared)
+        note_sole_prune(version);
+    run_program(&site.processes[worker], version);
+    if (!needs_tick)
+        return;
+    compare_runs();
+    tick();
+}
+
+static void end_worker(int worker)
+{
+    process *p = &site.processes[worker];
+    presence *own = presence_of(worker);
+    int is_killed = draw(3) == 0;
+
+    tell("%s %c", is_killed ? "kill" : "stop", p->name);
+    if (is_killed)
+        kill_process(p);
+    else
+        stop(p);
+    if (is_killed && site.is_shared)
+        own->worker = -1;
+    else
+        forget(own);
+    if (!is_killed)
+        tick();
+}
+
+static void start_or_end_worker(void)
+{
+    int worker = (int)draw((unsigned)model.n_workers);
+
+    if (presence_of(worker))
+        end_worker(worker);
+    else
+        start_worker(worker);
+}
+
+static void write_version(void)
+{
+    program edited = model.versions[draw(N_VERSIONS)];
+
+    edit_program(&edited, 6);
+    model.versions[draw(N_VERSIONS)] = edited;
+    start_or_end_worker();
+}
+
+static void publish_all_colors(void)
+{
+    int slot = draw(2) ? NEWS : SALES;
+    process *p = any_process();
+
+    tell("publish %s in %c", slot_names[slot], p->name);
+    for (int value = 1; value < N_VALUES; value++) {
+        int n_fired = publish(p, slot_names[slot], colors[value]);
+        int n_expected = 0;
+        char tag[WORD_SIZE];
+
+        snprintf(tag, sizeof tag, "%s-%s", slot_names[slot], colors[value]);
+        for (int function = 0; function < N_FUNCTIONS; function++) {
+            if (rules.slots[function][slot].value != value || row_of(function, slot, value)->is_disabled)
+                continue;
+            expect_job(function, tag);
+            n_expected++;
+        }
+        ck_assert_msg(n_fired == n_expected, "%s: %s fires %d subscriptions, expected %d", site.where, tag, n_fired,
+                      n_expected);
+    }
+}
+
+static void toggle_customer_schedule(int function)
+{
+    int i = (int)draw(MAX_CUSTOMERS);
+    row_state *row = &model.customers[function][i];
+    process *p = any_process();
+    char id[WORD_SIZE];
+
+    snprintf(id, sizeof id, "customer-%s-%d", functions[function], i);
+    tell("%s %s in %c", row->exists ? "remove" : "schedule", id, p->name);
+    if (row->exists)
+        OK(li_trigger_remove(up_to_date(p), id, LI_Z, &site.err));
+    else
+        schedule(p, functions[function], id, "customer");
+    *row = (row_state){ .exists = !row->exists, .done_minute = minute_in(0) };
+}
+
+static void keep_setting(int function)
+{
+    int slot = VARIABLE + (int)draw(N_SLOTS - VARIABLE);
+    process *p = any_process();
+
+    tell("set the %s of %s in %c", slot_names[slot], functions[function], p->name);
+    up_to_date(p);
+    set_value(p, function, slot, KEPT_VALUE);
+    rules.slots[function][slot].value = KEPT_VALUE;
+}
+
+static void set_enabled(process *p, int function, int slot, int value, int is_enabled)
+{
+    const char *name = functions[function];
+    char text[WORD_SIZE];
+    trigger_search found;
+
+    if (is_mapping(slot)) {
+        mapping_search mapping = find_mappings(p, name, slot_names[slot]);
+
+        OK(li_mapping_set_enabled(p->engine, mapping.last.uuid, LI_Z, is_enabled, &site.err));
+        return;
+    }
+    snprintf(text, sizeof text, "<%s>", colors[value]);
+    found = slot == TIMER ? find_triggers(p, name, "schedule", text) : find_triggers(p, name, "sns", slot_names[slot]);
+    EXPECT(found.n, 1, p, function, slot);
+    OK(li_trigger_set_enabled(p->engine, found.last.id, LI_Z, is_enabled, &site.err));
+}
+
+/* In a process with `on` calls, an ID such as mail-sns-1 may name its own call instead of another program's trigger. */
+static void toggle_enabled(int function)
+{
+    static const int slots[] = { NEWS, SALES, TIMER, ORDERS, REFUNDS };
+    int slot = slots[draw(sizeof slots / sizeof *slots)];
+    int value = rules.slots[function][slot].value;
+    row_state *row = row_of(function, slot, value);
+    process *p = is_mapping(slot) ? any_process() : operator_process();
+
+    if (value == NONE)
+        return;
+    tell("%s %s %d of %s in %c", row->is_disabled ? "enable" : "disable", slot_names[slot], value, functions[function],
+         p->name);
+    set_enabled(p, function, slot, value, row->is_disabled);
+    row->is_disabled = !row->is_disabled;
+    row->done_minute = minute_in(0);
+}
+
+static void pass_some_time(void)
+{
+    int n = 1 + (int)draw(8);
+
+    tell("wait %d ticks", n);
+    while (n-- > 0)
+        tick();
+}
+
+static void take_step(void)
+{
+    int function = (int)draw(N_FUNCTIONS);
+    unsigned choice = draw(20);
+
+    if (choice < 6)
+        start_or_end_worker();
+    else if (choice < 8)
+        write_version();
+    else if (choice < 11)
+        publish_all_colors();
+    else if (choice < 15 || !rules.is_known[function])
+        pass_some_time();
+    else if (choice < 16)
+        toggle_customer_schedule(function);
+    else if (choice < 17)
+        keep_setting(function);
+    else
+        toggle_enabled(function);
+}
+
+static void run_model(int seed, int n_steps)
+{
+    memset(&model, 0, sizeof model);
+    memset(&rules, 0, sizeof rules);
+    model.seed = set_seed(seed);
+    model.n_workers = site.is_shared ? N_WORKERS : 1;
+    edit_program(&model.versions[0], 40);
+    for (int i = 1; i < N_VERSIONS; i++) {
+        model.versions[i] = model.versions[i - 1];
+        edit_program(&model.versions[i], 10);
+    }
+    for (model.step = 1; model.step <= n_steps; model.step++) {
+        take_step();
+        for (process *p = A; p <= OUTSIDER; p++)
+            if (p->engine)
+                up_to_date(p);
+        compare_all();
+    }
 }
 
 #endif
