@@ -37,13 +37,13 @@ def edited_trigger(new_storage):
 
 
 def edited_schedule(new_storage):
-    """The old schedule fires neither in another service nor before the new declaration, until a rollback."""
+    """No version of a schedule fires in another service, and the old one does not fire before the new declaration."""
     where = new_storage()
     run("biller", where, EACH_MINUTE)
     run("biller", where, YEARLY)
     expect([], "mailer", where)
     run("biller", where, EACH_MINUTE)
-    expect(["a bill is due"], "mailer", where)
+    expect([], "mailer", where)
 
     where = new_storage()
     run("biller", where, EACH_MINUTE)

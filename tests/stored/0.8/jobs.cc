@@ -90,12 +90,11 @@ static void print_wiring(li::engine &jobs)
         std::printf("retries %lld\n", static_cast<long long>(config.max_retries));
 }
 
-// The topics get their messages before the prune, while all versions of the call are still stored.
 static void prune_and_run(li::engine &jobs)
 {
+    jobs.prune();
     for (const char *topic : topics)
         jobs.topic(topic).publish(std::string("to ") + topic);
-    jobs.prune();
     jobs.upload("inbox", "cat.jpg");
     finish_jobs(jobs, "ship");
     finish_jobs(jobs, "notice");

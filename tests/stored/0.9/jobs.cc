@@ -63,15 +63,23 @@ static void first_attempt(std::string_view body)
     throw li::no_retry("Köln");
 }
 
-static void wire(li::engine &jobs)
+static void declare_sources(li::engine &jobs)
 {
-    const auto nothing = [](std::string_view) {};
-    const auto ship = jobs.function("ship", li::each_record([](const li::record &) {}), 20s);
+    const auto ship = jobs.function("ship");
 
     ship.on_queue("orders", li::mapping_options().batch(2)).on_queue("lines.fifo");
     if (is_sqlite)
         ship.on_stream("clicks").on_stream("payments").on_stream("users");
-    jobs.function("notice", nothing).on_upload("inbox").on_topic("news");
+    jobs.function("notice").on_upload("inbox").on_topic("news");
+}
+
+static void wire(li::engine &jobs)
+{
+    const auto nothing = [](std::string_view) {};
+
+    jobs.function("ship", li::each_record([](const li::record &) {}), 20s);
+    jobs.function("notice", nothing);
+    declare_sources(jobs);
     jobs.function("report", nothing);
     jobs.function("billed", nothing);
     jobs.function("slow", li::respond_later([](std::string_view, li::responder job) { running.push_back(job); }));
@@ -315,6 +323,7 @@ static void run(li::engine &jobs)
     jobs.function("ship", li::each_record(run_record), 20s);
     jobs.function("notice", run_notice);
     jobs.function("report", run_report);
+    declare_sources(jobs);
     jobs.destination("app://ledger", receive_receipt);
     print_duplicate(jobs, "the unique key", with_key("ü 1"));
     jobs.queue("lines.fifo").send("duplicate", li::message_options().group("poem").deduplication_id("line 1"));
