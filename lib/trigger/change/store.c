@@ -127,11 +127,13 @@ static void end_trigger_row(lii_rows *rows, const li_trigger *t)
 /* The row of a replaced trigger is overwritten. An added one that is read from the store was ended. */
 li_status lii_swap_store(const lii_swap *swap, li_error *err)
 {
-    li_status status;
+    li_status status = LI_OK;
     lii_rows rows;
 
-    if (!lii_store_is_given(swap->registry->engine))
-        return LI_OK;
+    if (swap->n_added > 0)
+        status = lii_sends_check(lii_engine_serial(swap->registry->engine), "a trigger or a schedule", err);
+    if (status != LI_OK || !lii_store_is_given(swap->registry->engine))
+        return status;
     lii_rows_init(&rows, swap->registry->engine);
     for (const li_trigger *t = swap->removed; t; t = t->next_leaving) {
         if (t->is_leaving == LII_ENDED)

@@ -69,6 +69,9 @@ static li_status hand_in_work(li_engine *own, const char *what, li_error *err)
         return li_message_send(own, "orders", "m", err);
     if (strstr(what, "schedule"))
         return li_trigger_add(own, &schedule, NULL, err);
+    schedule.id = li_z("mine");
+    if (strstr(what, "put"))
+        return li_trigger_put(own, &schedule, NULL, err);
     if (strstr(what, "mapping"))
         return li_function_on_queue(own, "job", "orders", NULL, err);
     if (strstr(what, "pause"))
@@ -431,7 +434,7 @@ static li_id send_job(const char *payload)
     return id;
 }
 
-static const char *const kinds_of_work[] = { "event", "message", "schedule", "mapping", "pause",
+static const char *const kinds_of_work[] = { "put", "event", "message", "schedule", "mapping", "pause",
                                              "limit", "retries", "rate",     "priority" };
 
 START_TEST(test_a_child_refuses_what_its_parent_would_not_get)
