@@ -76,6 +76,7 @@ static void *program_new(li_engine *engine)
     lii_table_init(&p->declarations, lii_engine_allocator(engine));
     lii_table_init(&p->slots, lii_engine_allocator(engine));
     lii_table_init(&p->outdated, lii_engine_allocator(engine));
+    lii_table_init(&p->renewals, lii_engine_allocator(engine));
     return p;
 }
 
@@ -86,6 +87,7 @@ static void program_free(void *registry)
     lii_table_free_values(&p->declarations);
     lii_table_free_values(&p->slots);
     lii_table_free_values(&p->outdated);
+    lii_table_free_values(&p->renewals);
     pthread_mutex_destroy(&p->lock);
     pthread_mutex_destroy(&p->reviewing);
     lii_free(lii_engine_allocator(p->engine), p);

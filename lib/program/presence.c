@@ -13,7 +13,8 @@ static const char seen_table[] = "program-seen";
 
 /* The engines that run, apart from this one. */
 typedef struct running_engines {
-    lii_table ranks; /* a map */
+    lii_table ranks;    /* a map */
+    lii_table renewals; /* the next value of lii_program.renewals */
     uint64_t digest;
     uint64_t highest_rank;
     uint64_t equal_rank; /* of one with the wanted checksum, or 0 */
@@ -42,16 +43,33 @@ static int is_patient(lii_program *p)
     return now_ns < p->patient_until_ns;
 }
 
+/* When the row was written, in this engine's steady time. The writer's clock may differ, but a row that has changed was
+ * written since the last look. */
+static uint64_t renewal_ms(const lii_program *p, uint64_t version, uint64_t seen_ms)
+{
+    uint64_t now_ms = lii_engine_steady_ms(p->engine);
+
+    if (lii_map_get(&p->renewals, version) != 0)
+        return lii_map_get(&p->renewals, version);
+    if (seen_ms < p->looked_ms)
+        return p->looked_ms;
+    return seen_ms < now_ms ? seen_ms : now_ms;
+}
+
 static li_status note_engine(lii_program *p, running_engines *all, const li_store_change *row, uint32_t checksum)
 {
     lii_json_value seen = lii_row_object(row->value);
     uint64_t rank = lii_row_u64(seen, "rank");
+    uint64_t version = lii_program_name("%s %.*s", row->key.ptr, LII_TEXT(row->value));
+    uint64_t renewed_ms = renewal_ms(p, version, lii_row_u64(seen, "seen_ms"));
 
+    if (lii_map_put(&all->renewals, version, renewed_ms) != LI_OK)
+        return LI_E_NOMEM;
     if (strcmp(row->key.ptr, p->id) == 0) {
         all->has_own_row = 1;
         return LI_OK;
     }
-    if (!is_patient(p) && lii_row_u64(seen, "seen_ms") + LII_LAPSE_MS <= lii_engine_steady_ms(p->engine)) {
+    if (!is_patient(p) && renewed_ms + LII_LAPSE_MS <= lii_engine_steady_ms(p->engine)) {
         lii_rows_remove(&all->changes, seen_table, row->key);
         return LI_OK;
     }
@@ -68,6 +86,7 @@ static li_status note_engine(lii_program *p, running_engines *all, const li_stor
 /* forget_engines must follow, also after an error. */
 static li_status read_engines(lii_program *p, uint32_t checksum, running_engines *all, li_error *err)
 {
+    uint64_t now_ms = lii_engine_steady_ms(p->engine);
     li_status status;
     lii_rows seen;
 
@@ -75,13 +94,19 @@ static li_status read_engines(lii_program *p, uint32_t checksum, running_engines
         snprintf(p->id, sizeof p->id, "%016llx", (unsigned long long)lii_random_system_seed());
     *all = (running_engines){ .digest = 0 };
     lii_table_init(&all->ranks, lii_engine_allocator(p->engine));
+    lii_table_init(&all->renewals, lii_engine_allocator(p->engine));
     lii_rows_init(&all->changes, p->engine);
     lii_rows_init(&seen, p->engine);
     status = lii_rows_read(&seen, seen_table, err);
     for (size_t i = 0; status == LI_OK && i < seen.n; i++)
         status = note_engine(p, all, &seen.all[i], checksum);
     lii_rows_fini(&seen);
-    return status;
+    lii_table_free_values(status == LI_OK ? &p->renewals : &all->renewals);
+    if (status != LI_OK)
+        return status;
+    p->renewals = all->renewals;
+    p->looked_ms = now_ms;
+    return LI_OK;
 }
 
 static void forget_engines(running_engines *all)

@@ -48,6 +48,8 @@ typedef struct lii_program {
     char id[20];               /* of this engine, among those of a shared store */
     uint64_t rank;             /* its program's number, followed by 32 bits of checksum; 0: it declares nothing */
     uint64_t digest;           /* of the other engines that ran when it last reconciled */
+    lii_table renewals;        /* a map from the rows of the others to their times, as of looked_ms */
+    uint64_t looked_ms;
     uint64_t renewed_ns;
     uint64_t patient_until_ns; /* until then, it treats no engine as lapsed */
 } lii_program;

@@ -508,6 +508,24 @@ START_TEST(test_a_refused_consumer_leaves_no_function)
 }
 END_TEST
 
+START_TEST(test_a_process_whose_clock_is_behind_counts_as_running)
+{
+    li_engine *behind = open_process();
+
+    set_date((int64_t)time(NULL) * 1000 + HOUR_MS);
+    restart();
+    run_what_is_due();
+    on_topic(behind, "news", "");
+    MUST(li_engine_step(behind, NULL));
+    MUST(li_settings_refresh(APP, &rig.err));
+    pass_renewals(4);
+    ck_assert_int_eq(publish_after_refresh(APP, "news"), 1);
+    pass_renewals(3);
+    ck_assert_int_eq(publish_after_refresh(APP, "news"), 0);
+    MUST(li_engine_free(behind));
+}
+END_TEST
+
 Suite *suite_postgres_wiring(void)
 {
     Suite *suite = suite_create("postgres_wiring");
@@ -537,6 +555,7 @@ Suite *suite_postgres_wiring(void)
     tcase_add_test(tcase, test_a_prune_revives_the_triggers_that_an_old_version_has_ended);
     tcase_add_test(tcase, test_a_rollback_resumes_a_schedule);
     tcase_add_test(tcase, test_a_refused_consumer_leaves_no_function);
+    tcase_add_test(tcase, test_a_process_whose_clock_is_behind_counts_as_running);
     suite_add_tcase(suite, tcase);
     return suite;
 }
