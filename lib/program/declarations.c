@@ -226,14 +226,6 @@ void lii_program_unskip(lii_program *p, uint64_t slot)
     pthread_mutex_unlock(&p->lock);
 }
 
-void lii_program_unskip_all(lii_program *p)
-{
-    pthread_mutex_lock(&p->lock);
-    lii_table_free_values(&p->outdated);
-    atomic_store(&p->has_outdated, 0);
-    pthread_mutex_unlock(&p->lock);
-}
-
 size_t lii_program_count(lii_program *p)
 {
     size_t n;

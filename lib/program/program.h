@@ -73,7 +73,6 @@ int lii_program_runs(li_engine *engine, const char *function, uint64_t name);
 /* Whether this process ignores a subscription, because it was stored before the process declared others in its slot. */
 int lii_program_skips(lii_program *program, uint64_t name, uint64_t slot, uint64_t sequence);
 void lii_program_unskip(lii_program *program, uint64_t slot);
-void lii_program_unskip_all(lii_program *program);
 size_t lii_program_count(lii_program *program);
 void lii_program_touch(li_engine *engine); /* another process has changed declared wiring */
 

@@ -32,8 +32,11 @@ int lii_review_ends(const lii_review *review, const lii_wiring *w)
 
     if (review->removed)
         return !w->is_older && is_of_function(w->function, review->removed);
-    if (stage == LII_FUNCTION_FAILED || lii_program_declares(review->engine, w->name))
+    if (stage == LII_FUNCTION_FAILED)
         return 0;
+    if (lii_program_declares(review->engine, w->name)) /* the call has stored it beside the newer program's version */
+        return lii_review_yields(review, w->slot) &&
+               lii_map_get(&review->others, w->name) < lii_map_get(&review->others, w->slot);
     if (lii_program_declares(review->engine, w->slot) && !lii_review_yields(review, w->slot))
         return 1;
     if (lii_review_is_listed(review, w->slot) || (w->is_older && !review->is_prune))

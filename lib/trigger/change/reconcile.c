@@ -197,7 +197,13 @@ static li_status restore_trigger(void *user, const lii_declaration *d)
 
 /* ---- all of it */
 
-/* From now on the store decides which subscriptions fire. */
+/* From now on the store decides which subscriptions of its slot fire, unless the old ones could not end. */
+static void unskip_slot_of(const li_trigger *t)
+{
+    if (t->origin == LII_ORIGIN_NUMBERED && lii_function_stage(t->engine, t->function.ptr) != LII_FUNCTION_FAILED)
+        lii_program_unskip(t->program, lii_trigger_wiring(t).slot);
+}
+
 static li_status resume_triggers(trigger_review *v)
 {
     lii_triggers *r = v->registry;
@@ -206,7 +212,8 @@ static li_status resume_triggers(trigger_review *v)
     for (size_t i = 0; i < v->swap.n_added; i++)
         lii_log(lii_engine_logger(r->engine), LI_LOG_INFO, "%s: restored the trigger %s",
                 lii_trigger_label(v->swap.added[i].trigger), v->swap.added[i].trigger->id);
-    lii_program_unskip_all(r->program);
+    for (size_t i = 0; i < r->locked.count && atomic_load(&r->program->has_outdated); i++)
+        unskip_slot_of(r->locked.list[i]);
     pthread_mutex_lock(&r->locked.lock);
     for (size_t i = 0; status == LI_OK && i < r->locked.count; i++)
         status = lii_firing_unpark_locked(r, r->locked.list[i]);

@@ -526,6 +526,40 @@ START_TEST(test_a_process_whose_clock_is_behind_counts_as_running)
 }
 END_TEST
 
+static li_engine *run_with_filter(const char *more)
+{
+    li_engine *engine = open_process();
+
+    on_topic(engine, "news", more);
+    MUST(li_engine_step(engine, NULL));
+    return engine;
+}
+
+START_TEST(test_an_old_process_that_restarts_doubles_no_event_once_it_runs)
+{
+    li_engine *engines[3];
+
+    engines[0] = run_with_filter("");
+    engines[1] = run_with_filter(",\"filterScope\":\"MessageBody\"");
+    engines[2] = run_with_filter("");
+    for (int i = 0; i < 3; i++) {
+        ck_assert_int_eq(publish_after_refresh(engines[i], "news"), 1);
+        MUST(li_engine_free(engines[i]));
+    }
+}
+END_TEST
+
+START_TEST(test_a_refused_call_does_not_double_an_edited_subscription)
+{
+    MUST(li_engine_free(run_with_filter("")));
+    restart();
+    on_topic(APP, "news", ",\"filterScope\":\"MessageBody\"");
+    ck_assert_int_ne(li_function_on_schedule(APP, "job", "never", NULL), LI_OK);
+    run_what_is_due();
+    ck_assert_int_eq(publish_after_refresh(APP, "news"), 1);
+}
+END_TEST
+
 Suite *suite_postgres_wiring(void)
 {
     Suite *suite = suite_create("postgres_wiring");
@@ -556,6 +590,8 @@ Suite *suite_postgres_wiring(void)
     tcase_add_test(tcase, test_a_rollback_resumes_a_schedule);
     tcase_add_test(tcase, test_a_refused_consumer_leaves_no_function);
     tcase_add_test(tcase, test_a_process_whose_clock_is_behind_counts_as_running);
+    tcase_add_test(tcase, test_an_old_process_that_restarts_doubles_no_event_once_it_runs);
+    tcase_add_test(tcase, test_a_refused_call_does_not_double_an_edited_subscription);
     suite_add_tcase(suite, tcase);
     return suite;
 }
