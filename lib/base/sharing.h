@@ -46,6 +46,8 @@ typedef struct lii_sharing_ops {
     /* A shutdown must end at this time of lii_os_now_ns, after which the queue waits only briefly for the database. 0: the
      * shutdown has returned. The queue is then brief again when the engine is freed. It takes no lock. */
     void (*set_deadline)(void *self, uint64_t deadline_ns);
+    /* Changes that deadline outside a shutdown, and returns the previous one. */
+    uint64_t (*swap_deadline)(void *self, uint64_t deadline_ns);
     /* The results that ack and delay have accepted, and that the database does not have yet. It also works after close. */
     uint64_t (*count_unstored)(void *self);
     /* About when the lane's oldest due event became due; UINT64_MAX: none is due. It does not ask the database. */

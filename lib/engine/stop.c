@@ -209,6 +209,16 @@ void lii_stop_set_deadline(li_engine *engine, uint64_t deadline_ns)
         engine->sharing.ops->set_deadline(engine->sharing.self, deadline_ns);
 }
 
+void lii_engine_call_briefly(li_engine *engine, void (*call)(void *user), void *user)
+{
+    const lii_sharing_ops *ops = engine->sharing.ops;
+    uint64_t deadline_ns = ops ? ops->swap_deadline(engine->sharing.self, lii_os_now_ns()) : 0;
+
+    call(user);
+    if (ops)
+        ops->swap_deadline(engine->sharing.self, deadline_ns);
+}
+
 static uint64_t count_unstored_results(li_engine *engine)
 {
     return engine->sharing.ops ? engine->sharing.ops->count_unstored(engine->sharing.self) : 0;

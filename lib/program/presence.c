@@ -148,14 +148,18 @@ li_status lii_presence_renew(lii_program *p)
 }
 
 /* If the write fails, the row lapses. */
-void lii_presence_leave(lii_program *p)
+void lii_presence_leave(void *program)
 {
-    li_store_change row = { .table = LII_S(seen_table), .key = lii_slice(p->id, LI_Z), .is_removal = 1 };
+    lii_program *p = program;
+    li_store_change row = { .table = LII_S(seen_table), .is_removal = 1 };
 
+    pthread_mutex_lock(&p->reviewing);
+    row.key = lii_slice(p->id, LI_Z);
     if (p->renewed_ns != 0)
         lii_store_write(p->engine, &row, 1, NULL);
     p->rank = 0;
     p->renewed_ns = 0;
+    pthread_mutex_unlock(&p->reviewing);
 }
 
 /* ---- joining */

@@ -111,7 +111,7 @@ int lii_review_ends(const lii_review *review, const lii_wiring *wiring);
 int lii_presence_is_needed(li_engine *engine);
 li_status lii_presence_join(lii_review *review);    /* under the settings lock; fills `others` */
 li_status lii_presence_renew(lii_program *program); /* sets is_due if an engine has come or gone */
-void lii_presence_leave(lii_program *program);
+void lii_presence_leave(void *program);             /* it takes `reviewing` itself */
 
 /* ---- rows.c */
 

@@ -127,9 +127,8 @@ static void stop_engine(li_engine *engine)
         return;
     lii_timer_withdraw(engine, &p->renewal);
     lii_timer_withdraw(engine, &p->late);
-    pthread_mutex_lock(&p->reviewing);
-    lii_presence_leave(p);
-    pthread_mutex_unlock(&p->reviewing);
+    if (has_wiring(p))
+        lii_engine_call_briefly(engine, lii_presence_leave, p);
 }
 
 /* ---- changes */

@@ -18,6 +18,7 @@ int lii_queue_cannot_write(li_engine *engine);                  /* that has foun
 void lii_engine_flush_queue(li_engine *engine); /* waits until the queue has committed what it was given */
 /* LI_E_CLOSED: a shutdown has begun, the work would not be stored, and no handler or callback sends it. err may be NULL. */
 li_status lii_engine_check_send(const li_engine *engine, int is_stored, li_error *err);
+void lii_engine_call_briefly(li_engine *engine, void (*call)(void *user), void *user); /* meanwhile, a database must respond promptly */
 int lii_engine_is_durable(const li_engine *engine);   /* its queue is */
 li_status lii_store_get(li_engine *engine, li_slice table, li_slice key,
                         void (*value)(void *user, const char *data, size_t len), void *user);

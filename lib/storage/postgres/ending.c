@@ -15,6 +15,13 @@ void lii_pg_set_deadline(void *self, uint64_t deadline_ns)
     atomic_store(&q->ending.has_shut_down, 1);
 }
 
+uint64_t lii_pg_swap_deadline(void *self, uint64_t deadline_ns)
+{
+    lii_pg *q = self;
+
+    return atomic_exchange(&q->ending.deadline_ns, deadline_ns);
+}
+
 void lii_pg_begin_end(lii_pg *q)
 {
     if (atomic_load(&q->ending.has_shut_down))

@@ -172,6 +172,7 @@ PGconn *lii_pg_dial(lii_pg *q, const char *const *names, const char *const *valu
 
 /* ---- ending.c */
 void lii_pg_set_deadline(void *self, uint64_t deadline_ns);        /* lii_sharing_ops.set_deadline */
+uint64_t lii_pg_swap_deadline(void *self, uint64_t deadline_ns);   /* lii_sharing_ops.swap_deadline */
 uint64_t lii_pg_count_unstored(void *self);                        /* lii_sharing_ops.count_unstored */
 void lii_pg_begin_end(lii_pg *q);                                  /* the engine is being freed */
 int lii_pg_ends_within(lii_pg *q, uint64_t ms);                    /* whether the deadline will have passed by then */

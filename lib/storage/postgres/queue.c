@@ -464,6 +464,7 @@ static const lii_sharing_ops sharing_ops = {
     .has_successor = queue_has_successor,
     .interrupt_soon = lii_pg_interrupt_soon,
     .set_deadline = lii_pg_set_deadline,
+    .swap_deadline = lii_pg_swap_deadline,
     .count_unstored = lii_pg_count_unstored,
     .oldest_due = lii_pg_oldest_due,
 };
