@@ -144,6 +144,7 @@ static li_status check_timeout_locked(li_mapping *m, li_error *err)
 static li_status go_live(li_mapping *m, li_mapping **there, li_error *err)
 {
     lii_mappings *r = m->registry;
+    int is_call = m->is_wired;
     li_mapping *old, *pair;
     li_status status;
 
@@ -167,7 +168,9 @@ static li_status go_live(li_mapping *m, li_mapping **there, li_error *err)
     if (m->sequence == 0)
         m->sequence = r->sequence + 1;
     pthread_mutex_unlock(&r->lock);
-    if (status == LI_OK)
+    if (status == LI_OK && is_call)
+        status = lii_mapping_store_declaration(m, err);
+    else if (status == LI_OK)
         status = lii_mapping_store(m, m->locked.is_enabled, m->info.changed_ms, err);
     pthread_mutex_lock(&r->lock);
     if (status == LI_OK) {
@@ -260,8 +263,6 @@ static li_status start_mapping(li_mapping *m, li_mapping **there, li_error *err)
     }
     if (status == LI_OK)
         status = lii_poller_open(m, err);
-    if (status == LI_OK && m->is_wired)
-        status = lii_mapping_note_declaration(m, err);
     if (status == LI_OK)
         status = go_live(m, there, err);
     if (owns_checkpoints && status != LI_OK && status != LI_E_UNKNOWN) {

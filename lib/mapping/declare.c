@@ -43,7 +43,7 @@ int lii_mappings_are_stale(lii_mappings *r, const char *function)
 }
 
 /* The declaration's key is the function, a space and the source. */
-li_status lii_mapping_note_declaration(li_mapping *m, li_error *err)
+li_status lii_mapping_store_declaration(li_mapping *m, li_error *err)
 {
     lii_declaration d = { .type = LII_WIRING_MAPPING, .name = name_of_mapping(m), .slot = name_of_mapping(m) };
     char key[sizeof m->info.function + sizeof m->info.source_arn];
@@ -57,7 +57,12 @@ li_status lii_mapping_note_declaration(li_mapping *m, li_error *err)
     d.value = lii_piece(given.data, given.len);
     d.checksum = lii_crc32(given.data, given.len);
     m->declared = d.checksum;
-    status = given.status == LI_OK ? lii_program_declare(m->engine, &d, 0, err) : lii_no_memory(err, "a mapping");
+    if (given.status == LI_OK)
+        status = lii_mapping_store(m, m->locked.is_enabled, m->info.changed_ms, err);
+    else
+        status = lii_no_memory(err, "a mapping");
+    if (status == LI_OK)
+        status = lii_program_declare(m->engine, &d, 0, err);
     lii_buf_fini(&given);
     return status;
 }

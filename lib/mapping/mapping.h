@@ -194,7 +194,7 @@ int lii_mapping_runs_here(const li_mapping *m);  /* under either lock */
 li_status lii_mapping_revive(lii_mappings *mappings, const char *function, const char *source_arn, li_error *err);
 /* Finds that mapping among the rows of LII_ENDED_MAPPINGS. function may be NULL for any. NULL: there is none. */
 const li_store_change *lii_mapping_last_ended(const lii_rows *ended, const char *function, const char *source_arn);
-li_status lii_mapping_note_declaration(li_mapping *mapping, li_error *err);
+li_status lii_mapping_store_declaration(li_mapping *mapping, li_error *err); /* lii_mapping_store for a short call */
 int lii_mappings_are_stale(lii_mappings *mappings, const char *function);   /* all of that function's, if it has any */
 /* Ends the stale mappings that are in the way of a consumer with this function and source. */
 li_status lii_mappings_displace(lii_mappings *mappings, const char *function, const char *source_arn, li_error *err);

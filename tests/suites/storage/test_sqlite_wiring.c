@@ -815,6 +815,36 @@ START_TEST(test_a_renamed_function_gets_the_unread_records)
 }
 END_TEST
 
+static void copy_mapping(void *copy, const li_mapping_info *info)
+{
+    *(li_mapping_info *)copy = *info;
+}
+
+static li_mapping_info only_mapping(void)
+{
+    li_mapping_info info;
+
+    ck_assert_uint_eq(li_mapping_each(APP, copy_mapping, &info), 1);
+    return info;
+}
+
+START_TEST(test_a_refused_mapping_call_does_not_take_effect)
+{
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+
+    restart();
+    MUST(li_local_queue_add(APP, "orders", NULL, 0, &rig.err));
+    spec.batch_size = 5;
+    MUST(li_function_on_queue(APP, "job", "orders", &spec, &rig.err));
+    restart();
+    spec.batch_size = 7;
+    watched.fail_at = watched.n_writes + 1;
+    ck_assert_int_eq(li_function_on_queue(APP, "job", "orders", &spec, NULL), LI_E_IO);
+    run_what_is_due();
+    ck_assert_uint_eq(only_mapping().batch_size, 5);
+}
+END_TEST
+
 Suite *suite_sqlite_wiring(void)
 {
     Suite *suite = suite_create("sqlite_wiring");
@@ -857,6 +887,7 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_test(tcase, test_a_stale_reservation_gives_way);
     tcase_add_test(tcase, test_a_consumer_replaces_a_stale_mapping);
     tcase_add_test(tcase, test_a_renamed_function_gets_the_unread_records);
+    tcase_add_test(tcase, test_a_refused_mapping_call_does_not_take_effect);
     suite_add_tcase(suite, tcase);
     return suite;
 }
