@@ -4,8 +4,8 @@
  * A store has tables by name; a table has rows by key, in order of the keys' bytes. The engine writes each change of a
  * setting through its store before the change is seen, and reads all of them back when it is made; values are JSON
  * objects. The tables are "function", "version", "alias", "event-config", "provisioned", "trigger", "policy", "topic", "mapping",
- * "checkpoint", "last-run", "declared", "ended-trigger", "ended-call", "ended-mapping", "failed", "failed-payload" and "shared-cancelled".
- * A shared store also has "shared-program" and "program-seen". A store with submit also has "local-queue", "message" and "outcome", whose values are any bytes.
+ * "checkpoint", "last-run", "declared", "ended-trigger", "ended-call", "ended-mapping", "last-heir", "failed", "failed-payload" and
+ * "shared-cancelled". A shared store also has "shared-program" and "program-seen". A store with submit also has "local-queue", "message" and "outcome", whose values are any bytes.
  *
  * Several engines can share one store, as the servers of a cluster do. The li_settings functions keep their settings the same. */
 #ifndef LAMBDAINVOKE_STORE_H

@@ -7,9 +7,10 @@
 #include "base/log.h"
 #include "mapping/mapping.h"
 
+static const char heir_table[] = "last-heir";
+
 typedef struct inherited_row {
-    li_store_change change;
-    li_slice position;
+    li_slice key, value, position;
     char texts[]; /* the key, the value and the position */
 } inherited_row;
 
@@ -77,17 +78,16 @@ static inherited_row *inherited_row_new(const li_mapping *heir, li_slice partiti
     memcpy(row->texts, heir->info.uuid, uuid_len);
     memcpy(row->texts + uuid_len, partition.ptr, partition.len);
     memcpy(row->texts + key_len, value.ptr, value.len);
-    row->change.table = LII_S("checkpoint");
-    row->change.key = lii_piece(row->texts, key_len);
-    row->change.value = lii_piece(row->texts + key_len, value.len);
-    row->position = position_in_row(row->change.value, row->texts + key_len + value.len);
+    row->key = lii_piece(row->texts, key_len);
+    row->value = lii_piece(row->texts + key_len, value.len);
+    row->position = position_in_row(row->value, row->texts + key_len + value.len);
     return row;
 }
 
 /* Takes row. The table has room for it. */
 static void keep_earliest(lii_table *rows, inherited_row *row)
 {
-    li_slice key = row->change.key;
+    li_slice key = row->key;
     const inherited_row *other = lii_table_get(rows, key.ptr, key.len);
 
     if (!row->position.ptr || (other && !is_earlier_position(row->position, other->position))) {
@@ -120,20 +120,23 @@ static int32_t offer_checkpoint(void *user, li_slice key, li_slice value)
     return all->status != LI_OK;
 }
 
-static li_status write_inherited(const li_mapping *m, const lii_table *rows, li_error *err)
+static li_status write_inherited(const li_mapping *m, const lii_table *inherited, li_error *err)
 {
-    li_store_change *changes = lii_calloc(rows->allocator, rows->count, sizeof *changes);
     const lii_table_slot *slot;
     li_status status;
-    size_t n = 0;
+    lii_rows rows;
 
-    if (!changes)
-        return lii_no_memory(err, "checkpoints");
-    for (size_t i = 0; (slot = lii_table_next(rows, &i)) != NULL; i++)
-        changes[n++] = ((const inherited_row *)slot->value)->change;
+    lii_rows_init(&rows, m->engine);
+    for (size_t i = 0; (slot = lii_table_next(inherited, &i)) != NULL; i++) {
+        const inherited_row *row = slot->value;
+
+        lii_buf_add(lii_rows_add(&rows, "checkpoint", row->key), row->value.ptr, row->value.len);
+    }
+    lii_buf_addf(lii_rows_add(&rows, heir_table, lii_slice(m->info.source_arn, LI_Z)), "{\"created_ms\":%llu}",
+                 (unsigned long long)m->info.created_ms);
     m->registry->has_checkpoints = 0; /* the index lacks these keys */
-    status = lii_store_write(m->engine, changes, n, err);
-    lii_free(rows->allocator, changes);
+    status = lii_rows_write(&rows, err);
+    lii_rows_fini(&rows);
     if (status == LI_OK)
         lii_log(
             lii_engine_logger(m->engine), LI_LOG_WARN,
@@ -145,7 +148,6 @@ static li_status write_inherited(const li_mapping *m, const lii_table *rows, li_
 static li_status inherit_from(const li_mapping *m, const li_store_change *ended, li_error *err)
 {
     inheritance all = { .heir = m, .ended = ended };
-    const lii_table_slot *slot;
     li_status status;
 
     lii_table_init(&all.rows, m->registry->allocator);
@@ -156,27 +158,37 @@ static li_status inherit_from(const li_mapping *m, const li_store_change *ended,
         lii_error(err, status, LI_DETAIL_NONE, m->name, "cannot read the checkpoints: %s", li_strerror(status));
     else if (all.rows.count > 0)
         status = write_inherited(m, &all.rows, err);
-    for (size_t i = 0; (slot = lii_table_next(&all.rows, &i)) != NULL; i++)
-        lii_free(all.rows.allocator, slot->value);
-    lii_table_fini(&all.rows);
+    lii_table_free_values(&all.rows);
     return status;
+}
+
+/* An ended mapping that is older than the stream's last heir has had its successor. */
+static int awaits_heir(const li_store_change *ended, const lii_rows *heir)
+{
+    lii_json_value row = lii_json_get(lii_row_object(ended->value), "row", LI_Z);
+
+    return heir->n == 0 || lii_row_u64(row, "created_ms") >= lii_row_u64(lii_row_object(heir->all->value), "created_ms");
 }
 
 li_status lii_mapping_inherit(const li_mapping *m, li_error *err)
 {
     const li_store_change *last;
+    lii_rows ended, heir;
     li_status status;
-    lii_rows ended;
 
     if (!lii_store_is_given(m->engine))
         return LI_OK;
     if (has_predecessor(m))
         return inherit_from(m, NULL, err);
     lii_rows_init(&ended, m->engine);
+    lii_rows_init(&heir, m->engine);
     status = lii_rows_read(&ended, LII_ENDED_MAPPINGS, err);
     last = lii_mapping_last_ended(&ended, NULL, m->info.source_arn);
     if (last)
+        status = lii_rows_get(&heir, heir_table, lii_slice(m->info.source_arn, LI_Z), err);
+    if (last && status == LI_OK && awaits_heir(last, &heir))
         status = inherit_from(m, last, err);
+    lii_rows_fini(&heir);
     lii_rows_fini(&ended);
     return status;
 }

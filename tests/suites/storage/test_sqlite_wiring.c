@@ -845,6 +845,25 @@ START_TEST(test_a_refused_mapping_call_does_not_take_effect)
 }
 END_TEST
 
+/* In the second case, a removed mapping has inherited from it already. */
+START_TEST(test_an_ended_mapping_has_one_heir)
+{
+    restart_with_stream();
+    read_from_latest("old");
+    restart_with_stream();
+    MUST(li_engine_prune(APP, &rig.err));
+    if (_i == 1) {
+        step_clock(HOUR_MS);
+        restart_with_stream();
+        read_from_latest("removed");
+        MUST(li_mapping_remove(APP, only_mapping().uuid, LI_Z, &rig.err));
+    }
+    restart_with_stream();
+    read_from_latest("new");
+    await_runs(_i == 0 ? 2 : 0);
+}
+END_TEST
+
 Suite *suite_sqlite_wiring(void)
 {
     Suite *suite = suite_create("sqlite_wiring");
@@ -888,6 +907,7 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_test(tcase, test_a_consumer_replaces_a_stale_mapping);
     tcase_add_test(tcase, test_a_renamed_function_gets_the_unread_records);
     tcase_add_test(tcase, test_a_refused_mapping_call_does_not_take_effect);
+    tcase_add_loop_test(tcase, test_an_ended_mapping_has_one_heir, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
 }
