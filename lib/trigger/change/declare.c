@@ -108,9 +108,12 @@ static int has_declared_key(const li_trigger *t, const li_trigger_spec *spec)
     return lii_slice_equal(t->unique_key, spec->unique_key);
 }
 
+/* A trigger with a chosen ID may be a customer's. */
 static int is_earlier_add(const li_trigger *t)
 {
-    return t->origin == LII_ORIGIN_OTHER && t->is_restored;
+    li_id generated;
+
+    return t->origin == LII_ORIGIN_OTHER && t->is_restored && li_id_parse(t->id, LI_Z, &generated) == LI_OK;
 }
 
 /* Equal calls give one trigger each, oldest first. */

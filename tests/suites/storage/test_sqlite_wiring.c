@@ -864,6 +864,22 @@ START_TEST(test_an_ended_mapping_has_one_heir)
 }
 END_TEST
 
+START_TEST(test_an_add_does_not_take_a_trigger_with_a_chosen_id)
+{
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+
+    spec.kind = li_z("schedule");
+    spec.function = li_z("job");
+    spec.options = li_z("{\"expression\":\"rate(1 day)\"}");
+    for (int start = 0; start < 3; start++) {
+        restart();
+        spec.id = start == 0 ? li_z("customer") : (li_slice){ NULL, 0 };
+        MUST(li_trigger_add(APP, &spec, NULL, &rig.err));
+    }
+    ck_assert_uint_eq(strlen(trigger_ids()), strlen("customer ") + LI_ID_TEXT_SIZE);
+}
+END_TEST
+
 Suite *suite_sqlite_wiring(void)
 {
     Suite *suite = suite_create("sqlite_wiring");
@@ -908,6 +924,7 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_test(tcase, test_a_renamed_function_gets_the_unread_records);
     tcase_add_test(tcase, test_a_refused_mapping_call_does_not_take_effect);
     tcase_add_loop_test(tcase, test_an_ended_mapping_has_one_heir, 0, 2);
+    tcase_add_test(tcase, test_an_add_does_not_take_a_trigger_with_a_chosen_id);
     suite_add_tcase(suite, tcase);
     return suite;
 }
