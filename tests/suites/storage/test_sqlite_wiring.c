@@ -880,6 +880,20 @@ START_TEST(test_an_add_does_not_take_a_trigger_with_a_chosen_id)
 }
 END_TEST
 
+START_TEST(test_an_old_process_that_never_runs_leaves_an_edited_schedule_declared)
+{
+    for (int start = 0; start < 3; start++) {
+        restart();
+        put_schedule("job", "job", start == 1 ? "rate(2 days)" : "rate(1 day)");
+        if (start < 2)
+            run_what_is_due();
+    }
+    restart();
+    run_what_is_due();
+    ck_assert_str_eq(trigger_ids(), "");
+}
+END_TEST
+
 Suite *suite_sqlite_wiring(void)
 {
     Suite *suite = suite_create("sqlite_wiring");
@@ -925,6 +939,7 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_test(tcase, test_a_refused_mapping_call_does_not_take_effect);
     tcase_add_loop_test(tcase, test_an_ended_mapping_has_one_heir, 0, 2);
     tcase_add_test(tcase, test_an_add_does_not_take_a_trigger_with_a_chosen_id);
+    tcase_add_test(tcase, test_an_old_process_that_never_runs_leaves_an_edited_schedule_declared);
     suite_add_tcase(suite, tcase);
     return suite;
 }
