@@ -43,6 +43,7 @@ typedef struct lii_program {
     atomic_int has_outdated;   /* 0: that map is empty */
     atomic_int is_running;     /* it has reconciled, and has not stopped since */
     atomic_int is_due;         /* something has changed since it last reconciled */
+    atomic_int is_changing;    /* it is reconciling */
     lii_timer renewal, late;   /* both reconcile if that is due */
     pthread_mutex_t reviewing; /* for the rest; it is taken after the settings lock */
     char id[20];               /* of this engine, among those of a shared store */

@@ -19,8 +19,12 @@ static li_status review_wiring(lii_review *review)
     li_status status = LI_OK;
 
     atomic_store(&review->program->is_due, 0);
+    atomic_store(&review->program->is_changing, 1);
     for (size_t i = 0; i < sizeof steps / sizeof *steps && status == LI_OK; i++)
         status = steps[i](review);
+    atomic_store(&review->program->is_changing, 0);
+    if (status == LI_OK)
+        status = lii_options_apply_own(review->engine);
     if (status != LI_OK)
         atomic_store(&review->program->is_due, 1);
     return status;
@@ -141,10 +145,13 @@ li_status lii_wiring_follow(void *engine, const li_store_change *changes, size_t
     return lii_options_apply_own(engine);
 }
 
-/* After an error, the next reconciliation applies the change. */
+/* A reconciliation applies all of its changes at its end. After an error, the next one applies this change. */
 static void follow_own_update(li_engine *engine)
 {
-    lii_wiring_follow(engine, NULL, 0);
+    lii_program *p = lii_program_find(engine);
+
+    if (p && !atomic_load(&p->is_changing))
+        lii_wiring_follow(engine, NULL, 0);
 }
 
 static void end_removed(li_engine *engine, const char *function)

@@ -161,7 +161,5 @@ li_status lii_options_reconcile(lii_review *review)
 {
     li_status status = lii_claims_each(review->engine, end_claim, review, review->err);
 
-    if (status == LI_OK)
-        status = lii_claims_each(review->engine, restore_claim, review, review->err);
-    return status == LI_OK ? lii_options_apply_own(review->engine) : status;
+    return status == LI_OK ? lii_claims_each(review->engine, restore_claim, review, review->err) : status;
 }
