@@ -167,7 +167,8 @@ static int awaits_heir(const li_store_change *ended, const lii_rows *heir)
 {
     lii_json_value row = lii_json_get(lii_row_object(ended->value), "row", LI_Z);
 
-    return heir->n == 0 || lii_row_u64(row, "created_ms") >= lii_row_u64(lii_row_object(heir->all->value), "created_ms");
+    return heir->n == 0 ||
+           lii_row_u64(row, "created_ms") >= lii_row_u64(lii_row_object(heir->all->value), "created_ms");
 }
 
 li_status lii_mapping_inherit(const li_mapping *m, li_error *err)

@@ -434,8 +434,8 @@ static li_id send_job(const char *payload)
     return id;
 }
 
-static const char *const kinds_of_work[] = { "put", "event", "message", "schedule", "mapping", "pause",
-                                             "limit", "retries", "rate",     "priority" };
+static const char *const kinds_of_work[] = { "put",   "event", "message", "schedule", "mapping",
+                                             "pause", "limit", "retries", "rate",     "priority" };
 
 START_TEST(test_a_child_refuses_what_its_parent_would_not_get)
 {
