@@ -127,12 +127,7 @@ li_status lii_shelf_open(lii_shelf *shelf, li_slice directory, const li_store *s
 
 void lii_shelf_close(lii_shelf *shelf)
 {
-    lii_table_slot *slot;
-    size_t i = 0;
-
-    for (; (slot = lii_table_next(&shelf->locked.files, &i)) != NULL; i++)
-        lii_free(&lii_malloc_allocator, slot->value);
-    lii_table_fini(&shelf->locked.files);
+    lii_table_free_values(&shelf->locked.files);
     pthread_mutex_destroy(&shelf->locked.lock);
     lii_free(&lii_malloc_allocator, shelf->directory);
     lii_io_end(&shelf->io);

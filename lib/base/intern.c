@@ -10,12 +10,7 @@ void lii_intern_init(lii_intern *texts, const li_allocator *allocator)
 
 void lii_intern_fini(lii_intern *texts)
 {
-    lii_table_slot *slot;
-    size_t i;
-
-    for (i = 0; (slot = lii_table_next(&texts->table, &i)) != NULL; i++)
-        lii_free(texts->table.allocator, slot->value);
-    lii_table_fini(&texts->table);
+    lii_table_free_values(&texts->table);
 }
 
 const char *lii_intern_text(lii_intern *texts, const char *text, size_t len)

@@ -176,3 +176,14 @@ lii_table_slot *lii_table_next(const lii_table *table, size_t *index)
             return &table->slots[*index];
     return NULL;
 }
+
+void lii_table_free_values(lii_table *table)
+{
+    const li_allocator *allocator = table->allocator;
+    const lii_table_slot *slot;
+
+    for (size_t i = 0; (slot = lii_table_next(table, &i)) != NULL; i++)
+        lii_free(allocator, slot->value);
+    lii_table_fini(table);
+    lii_table_init(table, allocator);
+}

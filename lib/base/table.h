@@ -24,6 +24,7 @@ uint64_t lii_hash(const void *data, size_t len);
 
 void lii_table_init(lii_table *table, const li_allocator *allocator);
 void lii_table_fini(lii_table *table);
+void lii_table_free_values(lii_table *table); /* with its allocator; the table is then empty, and needs no fini */
 void *lii_table_get(const lii_table *table, const char *key, size_t key_len);
 /* Put value (not NULL) under key; *old (may be NULL) is what was there. LI_E_NOMEM: unchanged. */
 li_status lii_table_put(lii_table *table, const char *key, size_t key_len, void *value, void **old);

@@ -183,9 +183,7 @@ static li_status recover(lii_durables *r, running *found)
 static li_status look_at_all(lii_durables *r)
 {
     running found = { .allocator = r->allocator };
-    lii_table_slot *slot;
     li_status status;
-    size_t i;
 
     lii_buf_init(&found.others, r->allocator);
     lii_table_init(&found.functions, r->allocator);
@@ -198,9 +196,7 @@ static li_status look_at_all(lii_durables *r)
         lii_measure_all(r, found.n_running, found.n_paused, found.others.len / sizeof(li_id));
         status = recover(r, &found);
     }
-    for (i = 0; (slot = lii_table_next(&found.functions, &i)) != NULL; i++)
-        lii_free(r->allocator, slot->value);
-    lii_table_fini(&found.functions);
+    lii_table_free_values(&found.functions);
     lii_buf_fini(&found.others);
     return status;
 }

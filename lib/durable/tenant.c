@@ -44,12 +44,7 @@ void lii_tenant_forget(lii_durables *r, const li_id *id)
 
 void lii_tenants_end(lii_durables *r)
 {
-    lii_table_slot *slot;
-    size_t i;
-
-    for (i = 0; (slot = lii_table_next(&r->tenants, &i)) != NULL; i++)
-        lii_free(r->allocator, slot->value);
-    lii_table_fini(&r->tenants);
+    lii_table_free_values(&r->tenants);
 }
 
 size_t li_durable_get_tenant(const li_invocation *inv, char out[LI_DURABLE_TENANT_SIZE])

@@ -87,9 +87,5 @@ li_status lii_unwritten_check(lii_durables *r, const li_id *id)
 
 void lii_unwritten_end(lii_durables *r)
 {
-    const lii_table_slot *slot;
-
-    for (size_t i = 0; (slot = lii_table_next(&r->unwritten, &i)) != NULL; i++)
-        lii_free(r->allocator, slot->value);
-    lii_table_fini(&r->unwritten);
+    lii_table_free_values(&r->unwritten);
 }

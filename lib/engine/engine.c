@@ -234,7 +234,7 @@ static void destroy(li_engine *engine)
     lii_table_fini(&engine->locked.targets.destinations);
     lii_table_fini(&engine->locked.targets.local_queues);
     lii_undelivered_free(engine);
-    lii_unopened_free(engine, &engine->locked.unopened.names);
+    lii_table_free_values(&engine->locked.unopened.names);
     lii_keys_free(engine);
     lii_cancels_free(engine);
     lii_streams_free(engine);

@@ -34,17 +34,6 @@ li_status lii_map_put(lii_table *map, uint64_t key, uint64_t number)
     return lii_table_put(map, KEY_OF(pair[0]), pair, NULL);
 }
 
-void lii_table_free_values(lii_table *table)
-{
-    const li_allocator *allocator = table->allocator;
-    const lii_table_slot *slot;
-
-    for (size_t i = 0; (slot = lii_table_next(table, &i)) != NULL; i++)
-        lii_free(allocator, slot->value);
-    lii_table_fini(table);
-    lii_table_init(table, allocator);
-}
-
 /* Names are stored, so this formula must not change. They have 56 bits, which JSON's integers can hold. */
 uint64_t lii_program_name(const char *format, ...)
 {

@@ -60,7 +60,6 @@ typedef struct lii_program {
 /* A map is a table of numbers, by number. A missing entry reads as 0. */
 uint64_t lii_map_get(const lii_table *map, uint64_t key);
 li_status lii_map_put(lii_table *map, uint64_t key, uint64_t number);
-void lii_table_free_values(lii_table *table); /* and leaves it empty */
 
 uint64_t lii_program_name(const char *format, ...) __attribute__((format(printf, 1, 2)));
 lii_program *lii_program_of(li_engine *engine);   /* NULL: out of memory */

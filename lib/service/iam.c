@@ -81,12 +81,8 @@ static void *roles_make(li_engine *engine)
 static void roles_free(void *registry)
 {
     roles *r = registry;
-    lii_table_slot *slot;
-    size_t i = 0;
 
-    for (; (slot = lii_table_next(&r->locked.by_arn, &i)) != NULL; i++)
-        lii_free(r->allocator, slot->value);
-    lii_table_fini(&r->locked.by_arn);
+    lii_table_free_values(&r->locked.by_arn);
     pthread_mutex_destroy(&r->locked.lock);
     lii_free(r->allocator, r);
 }

@@ -120,13 +120,9 @@ static void expire_locked(topics *all, uint64_t now_ms)
 static void topics_free(void *registry)
 {
     topics *all = registry;
-    lii_table_slot *slot;
-    size_t i;
 
     expire_locked(all, UINT64_MAX);
-    for (i = 0; (slot = lii_table_next(&all->by_arn, &i)) != NULL; i++)
-        lii_free(all->allocator, slot->value);
-    lii_table_fini(&all->by_arn);
+    lii_table_free_values(&all->by_arn);
     lii_table_fini(&all->dedups);
     pthread_mutex_destroy(&all->changing);
     pthread_mutex_destroy(&all->lock);

@@ -33,11 +33,8 @@ static void name_registry_free(void *registry)
 {
     name_registry *r = registry;
     const li_allocator *allocator = r->entries.allocator;
-    const lii_table_slot *slot;
 
-    for (size_t at = 0; (slot = lii_table_next(&r->entries, &at)) != NULL; at++)
-        lii_free(allocator, slot->value);
-    lii_table_fini(&r->entries);
+    lii_table_free_values(&r->entries);
     pthread_mutex_destroy(&r->lock);
     lii_free(allocator, r);
 }

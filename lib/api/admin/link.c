@@ -43,12 +43,7 @@ static link_item *item_at(link_search *s, lii_table *table, const void *key, siz
 
 static void free_items(lii_table *table)
 {
-    const lii_table_slot *slot;
-    size_t i;
-
-    for (i = 0; (slot = lii_table_next(table, &i)) != NULL; i++)
-        lii_free(&lii_malloc_allocator, slot->value);
-    lii_table_fini(table);
+    lii_table_free_values(table);
 }
 
 static void add_link(link_search *s, const char *kind, li_slice from, const char *to, uint64_t count)

@@ -263,9 +263,7 @@ static void write_log_names(const lii_aws_call *call, const log_listing *l, log_
 
 static void list_log_names(const lii_aws_call *call, const cJSON *body, log_listing *l, int is_empty)
 {
-    const lii_table_slot *slot;
     log_name **sorted;
-    size_t i;
 
     l->token = lii_aws_text(body, "nextToken");
     if (lii_logs_limit(call, body, NAMES_A_PAGE, &l->limit) != 0)
@@ -284,9 +282,7 @@ static void list_log_names(const lii_aws_call *call, const cJSON *body, log_list
     else
         lii_aws_refuse(call, 500, "ServiceUnavailableException", "out of memory");
     lii_free(&lii_malloc_allocator, sorted);
-    for (i = 0; (slot = lii_table_next(&l->all.table, &i)) != NULL; i++)
-        lii_free(&lii_malloc_allocator, slot->value);
-    lii_table_fini(&l->all.table);
+    lii_table_free_values(&l->all.table);
 }
 
 void lii_logs_describe_groups(const lii_aws_call *call, const cJSON *body)

@@ -102,12 +102,7 @@ li_status lii_url_index_open(li_api *api)
 
 void lii_url_index_close(li_api *api)
 {
-    lii_table_slot *slot;
-    size_t i = 0;
-
-    for (; (slot = lii_table_next(&api->urls.by_id, &i)) != NULL; i++)
-        lii_free(&lii_malloc_allocator, slot->value);
-    lii_table_fini(&api->urls.by_id);
+    lii_table_free_values(&api->urls.by_id);
     pthread_mutex_destroy(&api->urls.lock);
 }
 

@@ -73,11 +73,7 @@ static void forget(li_engine *engine, const li_id *id)
 
 void lii_cancels_free(li_engine *engine)
 {
-    const lii_table_slot *slot;
-
-    for (size_t i = 0; (slot = lii_table_next(&engine->locked.cancelled.ids, &i)) != NULL; i++)
-        lii_free(&engine->allocator, slot->value);
-    lii_table_fini(&engine->locked.cancelled.ids);
+    lii_table_free_values(&engine->locked.cancelled.ids);
 }
 
 /* ---- the rows */

@@ -327,7 +327,7 @@ static void open_again(lii_timer *timer)
     pthread_mutex_unlock(&engine->lock);
     for (size_t i = 0; (slot = lii_table_next(&names, &i)) != NULL; i++)
         lii_queue_found(engine, slot->value);
-    lii_unopened_free(engine, &names);
+    lii_table_free_values(&names);
 }
 
 static void open_later_locked(li_engine *engine, const char *lane, uint64_t due_ns)
@@ -351,15 +351,6 @@ static void open_later_locked(li_engine *engine, const char *lane, uint64_t due_
     }
     if (timer->node.place == 0)
         lii_timer_set_locked(engine, timer, due_ns);
-}
-
-void lii_unopened_free(li_engine *engine, lii_table *names)
-{
-    const lii_table_slot *slot;
-
-    for (size_t i = 0; (slot = lii_table_next(names, &i)) != NULL; i++)
-        lii_free(&engine->allocator, slot->value);
-    lii_table_fini(names);
 }
 
 /* A queue need not report a lane twice, so one that cannot be opened now is remembered. */

@@ -137,7 +137,6 @@ li_status lii_local_queue_follow(void *engine, const li_store_change *change);
 li_status lii_settings_restore(li_engine *engine, li_error *err);
 li_status lii_messages_restore(li_engine *engine, li_error *err); /* after the queue has opened, which may change the steady time */
 void lii_queue_found(void *engine, const char *lane);          /* of li_queue_host */
-void lii_unopened_free(li_engine *engine, lii_table *names);   /* the names of lanes that it could not open */
 li_status lii_queue_recover(li_engine *engine, li_error *err);  /* lanes of events that were there at open */
 void lii_settings_restored(li_engine *engine);
 void lii_lane_tombstone_locked(lii_lane *lane);                 /* of what was removed in a life before */

@@ -92,12 +92,7 @@ li_status lii_pg_note_row(lii_pg *q, li_slice table, li_slice key)
 
 void lii_pg_following_free(lii_pg *q)
 {
-    const lii_table_slot *slot;
-    size_t i;
-
-    for (i = 0; (slot = lii_table_next(&q->following.keys, &i)) != NULL; i++)
-        lii_free(&q->allocator, slot->value);
-    lii_table_fini(&q->following.keys);
+    lii_table_free_values(&q->following.keys);
     pthread_mutex_destroy(&q->following.lock);
 }
 

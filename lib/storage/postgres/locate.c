@@ -38,12 +38,7 @@ typedef struct known_row {
 
 void lii_pg_forget_rows_locked(lii_pg *q)
 {
-    const lii_table_slot *slot;
-
-    for (size_t i = 0; (slot = lii_table_next(&q->locked.rows, &i)) != NULL; i++)
-        lii_free(&q->allocator, slot->value);
-    lii_table_fini(&q->locked.rows);
-    lii_table_init(&q->locked.rows, &q->allocator);
+    lii_table_free_values(&q->locked.rows);
 }
 
 void lii_pg_remember_row(lii_pg *q, const li_id *id, uint64_t row)

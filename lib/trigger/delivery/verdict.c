@@ -32,12 +32,8 @@ static void *verdicts_make(li_engine *engine)
 static void verdicts_free(void *registry)
 {
     verdict_table *table = registry;
-    const lii_table_slot *slot;
-    size_t i;
 
-    for (i = 0; (slot = lii_table_next(&table->by_key, &i)) != NULL; i++)
-        lii_free(table->allocator, slot->value);
-    lii_table_fini(&table->by_key);
+    lii_table_free_values(&table->by_key);
     pthread_mutex_destroy(&table->lock);
     lii_free(table->allocator, table);
 }
