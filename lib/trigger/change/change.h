@@ -41,7 +41,7 @@ li_status lii_triggers_put(li_engine *engine, const lii_trigger_kind *kind, cons
 /* The trigger's row, or its removal. Nothing happens without a store that somebody gave. Not under the registry's lock. */
 #define LII_TRIGGER_TABLE "trigger"
 li_status lii_trigger_store(li_trigger *t, int is_enabled, li_error *err);
-li_status lii_trigger_store_with(const li_trigger *t, int is_enabled, const li_store_change *more, li_error *err);   /* NULL: none */
+li_status lii_trigger_store_as(const li_trigger *t, int is_enabled, lii_origin origin, li_error *err); /* it keeps its time */
 void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origin, lii_buf *row);
 uint64_t lii_trigger_row_name(const char *id, lii_json_value row);
 lii_origin lii_trigger_row_origin(lii_json_value row);               /* never a guess */

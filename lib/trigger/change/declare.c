@@ -311,14 +311,8 @@ static li_status adopt_trigger(const trigger_call *c, li_error *err)
     li_trigger *t = c->trigger;
     int is_repeat = c->origin == LII_ORIGIN_PENDING && t->origin == LII_ORIGIN_DECLARED;
     lii_origin origin = is_repeat ? LII_ORIGIN_DECLARED : c->origin;
-    li_status status;
-    lii_rows rows;
+    li_status status = origin == t->origin ? LI_OK : lii_trigger_store_as(t, t->is_enabled, origin, err);
 
-    lii_rows_init(&rows, t->engine);
-    if (origin != t->origin && lii_store_is_given(t->engine))
-        lii_trigger_write_row(t, t->is_enabled, origin, lii_rows_add(&rows, LII_TRIGGER_TABLE, lii_slice(t->id, LI_Z)));
-    status = lii_rows_write(&rows, err);
-    lii_rows_fini(&rows);
     pthread_mutex_lock(&c->registry->locked.lock);
     if (status == LI_OK)
         t->origin = origin;

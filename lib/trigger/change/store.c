@@ -7,16 +7,6 @@
 
 static const char table[] = LII_TRIGGER_TABLE;
 
-static li_store_change change_of(const li_trigger *t)
-{
-    li_store_change change;
-
-    memset(&change, 0, sizeof change);
-    change.table = LII_S(table);
-    change.key = lii_slice(t->id, LI_Z);
-    return change;
-}
-
 static const char *const origin_names[] = { [LII_ORIGIN_OTHER] = "other", [LII_ORIGIN_PENDING] = "pending", [LII_ORIGIN_NAMED] = "named",
                                             [LII_ORIGIN_DECLARED] = "declared", [LII_ORIGIN_NUMBERED] = "numbered",
                                             [LII_ORIGIN_INFERRED] = "numbered" };
@@ -63,7 +53,7 @@ void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origi
         lii_json_member_u64(&w, "stored_ms", t->stored_ms);
     if (origin != LII_ORIGIN_GUESSED)
         lii_json_member_string(&w, "origin", origin_names[origin], LI_Z);
-    if (origin == t->origin && origin >= LII_ORIGIN_NUMBERED) /* for a process that lacks its kind */
+    if (t->origin >= LII_ORIGIN_NUMBERED && origin >= LII_ORIGIN_NUMBERED) /* for a process that lacks its kind */
         lii_json_member_u64(&w, "slot", lii_trigger_wiring(t).slot);
     if (t->unique_key.ptr)
         write_unique_key(&w, t->unique_key);
@@ -72,27 +62,17 @@ void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origi
     lii_json_close(&w, '}');
 }
 
-static li_status no_memory(li_error *err)
+li_status lii_trigger_store_as(const li_trigger *t, int is_enabled, lii_origin origin, li_error *err)
 {
-    return lii_no_memory(err, "the row of a trigger");
-}
-
-li_status lii_trigger_store_with(const li_trigger *t, int is_enabled, const li_store_change *more, li_error *err)
-{
-    li_store_change changes[2];
     li_status status = lii_sends_check(lii_engine_serial(t->engine), "a trigger or a schedule", err);
-    lii_buf row;
+    lii_rows rows;
 
     if (status != LI_OK || !lii_store_is_given(t->engine))
         return status;
-    lii_buf_init(&row, lii_engine_allocator(t->engine));
-    lii_trigger_write_row(t, is_enabled, t->origin, &row);
-    changes[0] = change_of(t);
-    changes[0].value = lii_piece(row.data, row.len);
-    if (more)
-        changes[1] = *more;
-    status = row.status == LI_OK ? lii_store_write(t->engine, changes, more ? 2 : 1, err) : no_memory(err);
-    lii_buf_fini(&row);
+    lii_rows_init(&rows, t->engine);
+    lii_trigger_write_row(t, is_enabled, origin, lii_rows_add(&rows, table, lii_slice(t->id, LI_Z)));
+    status = lii_rows_write(&rows, err);
+    lii_rows_fini(&rows);
     return status;
 }
 
@@ -100,7 +80,7 @@ li_status lii_trigger_store_with(const li_trigger *t, int is_enabled, const li_s
 li_status lii_trigger_store(li_trigger *t, int is_enabled, li_error *err)
 {
     t->stored_ms = li_engine_now_ms(t->engine);
-    return lii_trigger_store_with(t, is_enabled, NULL, err);
+    return lii_trigger_store_as(t, is_enabled, t->origin, err);
 }
 
 /* An older ended row with its ID goes too, or that could return. */
@@ -150,6 +130,8 @@ li_status lii_swap_store(const lii_swap *swap, li_error *err)
         if (t->is_restored)
             lii_trigger_remove_ended(&rows, lii_slice(t->id, LI_Z));
     }
+    if (swap->more)
+        lii_buf_add(lii_rows_add(&rows, swap->more->table.ptr, swap->more->key), swap->more->value.ptr, swap->more->value.len);
     status = lii_rows_write(&rows, err);
     lii_rows_fini(&rows);
     return status;

@@ -54,31 +54,28 @@ static li_status enable_locked(lii_triggers *r, li_trigger *t, int is_enabled)
     return LI_OK;
 }
 
-/* Into the list, into the store with what else changes there, and only then seen. */
-static li_status insert(lii_triggers *r, li_trigger *t, int is_enabled, const li_store_change *more, li_error *err)
+/* Stores t together with more, which may be NULL, and lists it in place of old, which may be NULL too. The registry gets a reference. */
+static li_status install(lii_triggers *r, li_trigger *t, li_trigger *old, int is_enabled, const li_store_change *more, li_error *err)
 {
     int64_t limit = 0;
-    li_status status;
+    lii_swap swap;
+    li_status status = lii_swap_init(&swap, r, 1) == LI_OK ? LI_OK : no_memory(err);
 
     li_config_get(r->engine, "limits.triggers", &limit);
     pthread_mutex_lock(&r->locked.lock);
-    status = lii_trigger_check_others_locked(r, t, NULL, limit, err);
-    if (status == LI_OK && is_enabled && lii_firing_reserve_locked(r, t) != LI_OK)
-        status = no_memory(err);
     if (status == LI_OK)
-        status = lii_trigger_link_locked(r, t, err);
+        status = lii_trigger_check_others_locked(r, t, old, limit, err);
+    t->sequence = r->locked.sequence + 1;
+    if (old)
+        lii_trigger_copy_life(t, old);
     pthread_mutex_unlock(&r->locked.lock);
-    if (status != LI_OK)
-        return status;
-    status = lii_trigger_store_with(t, is_enabled, more, err);
-    pthread_mutex_lock(&r->locked.lock);
-    if (is_enabled && lii_firing_of(t))
-        lii_firing_of(t)->is_created = 1;
-    if (status == LI_OK)
-        enable_locked(r, t, is_enabled);     /* reserved: it needs no memory */
-    else
-        lii_trigger_unlink_locked(r, t->id, strlen(t->id));
-    pthread_mutex_unlock(&r->locked.lock);
+    if (status == LI_OK) {
+        atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
+        lii_swap_add(&swap, t, old, is_enabled);
+        swap.more = more;
+        status = lii_swap_apply(&swap, "", err);
+    }
+    lii_swap_fini(&swap);
     return status;
 }
 
@@ -101,7 +98,7 @@ static li_status admit(lii_triggers *r, li_trigger *t, const li_trigger_spec *s,
                        : lii_trigger_check_permission(t, err);
     if (status != LI_OK)
         return status;
-    status = insert(r, t, !s->is_disabled, has_grant && lii_grant_change(&grant, &change) ? &change : NULL, err);
+    status = install(r, t, NULL, !s->is_disabled, has_grant && lii_grant_change(&grant, &change) ? &change : NULL, err);
     if (has_grant)
         lii_grant_end(&grant, status == LI_OK, NULL, NULL);
     return status;
@@ -128,30 +125,6 @@ void lii_trigger_copy_life(li_trigger *t, const li_trigger *old)
     atomic_store(&t->last_result, atomic_load(&old->last_result));
 }
 
-/* On success, the registry has taken over one reference to t. */
-static li_status replace(lii_triggers *r, li_trigger *t, li_trigger *old, int is_enabled, li_error *err)
-{
-    li_status status;
-    lii_swap swap;
-
-    pthread_mutex_lock(&r->locked.lock);
-    status = lii_trigger_check_others_locked(r, t, old, 0, err);
-    lii_trigger_copy_life(t, old);
-    pthread_mutex_unlock(&r->locked.lock);
-    if (status != LI_OK)
-        return status;
-    status = lii_swap_init(&swap, r, 1);
-    if (status == LI_OK) {
-        atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
-        lii_swap_add(&swap, t, old, is_enabled);
-    }
-    status = status == LI_OK ? lii_swap_apply(&swap, "", err) : no_memory(err);
-    if (status == LI_OK)
-        lii_trigger_release(t);
-    lii_swap_fini(&swap);
-    return status;
-}
-
 /* One as s says, in the place of old or, if that is NULL, a new one. *out has a reference of the caller's. */
 static li_status have(lii_triggers *r, li_trigger *old, const lii_trigger_kind *kind, const li_trigger_spec *s, uint32_t declared,
                       li_trigger **out, li_error *err)
@@ -163,17 +136,14 @@ static li_status have(lii_triggers *r, li_trigger *old, const lii_trigger_kind *
         return status;
     t->declared = declared;
     t->origin = old ? old->origin : LII_ORIGIN_OTHER;
-    atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
     status = lii_trigger_check_target(t, err);
     if (status == LI_OK && !old)
         status = admit(r, t, s, err);
     else if (status == LI_OK && (status = lii_trigger_check_permission(t, err)) == LI_OK)
-        status = replace(r, t, old, !s->is_disabled, err);
+        status = install(r, t, old, !s->is_disabled, NULL, err);
     *out = t;
-    if (status == LI_OK)
-        return LI_OK;
-    lii_trigger_release(t);
-    lii_trigger_release(t);
+    if (status != LI_OK)
+        lii_trigger_release(t);
     return status;
 }
 

@@ -161,7 +161,7 @@ void lii_source_unlink_locked(lii_triggers *r, li_trigger *t)
     lii_triggers_changed_locked(r, t);
 }
 
-/* ---- finding, linking and unlinking one trigger */
+/* ---- finding and unlinking one trigger */
 
 li_status lii_trigger_missing(const char *id, size_t len, li_error *err)
 {
@@ -183,19 +183,6 @@ li_trigger *lii_trigger_retain(lii_triggers *r, li_slice id)
 li_trigger *lii_trigger_find(lii_triggers *r, li_slice id)
 {
     return lii_table_get(&r->locked.by_id, id.ptr, id.len);
-}
-
-li_status lii_trigger_link_locked(lii_triggers *r, li_trigger *t, li_error *err)
-{
-    t->sequence = r->locked.sequence + 1;
-    if (lii_trigger_name_locked(r, t) != LI_OK || lii_list_reserve_locked(r, 1) != LI_OK || lii_table_reserve(&r->locked.by_id, 1) != LI_OK ||
-        lii_source_link_locked(r, t) != LI_OK)
-        return lii_no_memory(err, "a trigger");
-    lii_table_put(&r->locked.by_id, t->id, strlen(t->id), t, NULL);      /* there is room */
-    r->locked.sequence = t->sequence;
-    r->locked.list[r->locked.count++] = t;
-    t->is_listed = 1;
-    return LI_OK;
 }
 
 li_trigger *lii_trigger_unlink_locked(lii_triggers *r, const char *id, size_t len)

@@ -18,9 +18,6 @@ void lii_source_unlink_locked(lii_triggers *r, li_trigger *t);
 li_trigger *lii_trigger_retain(lii_triggers *r, li_slice id);                      /* NULL: there is none */
 li_trigger *lii_trigger_find(lii_triggers *r, li_slice id);                        /* the same without a reference; the caller holds `changing` */
 li_status lii_trigger_missing(const char *id, size_t len, li_error *err);          /* LI_E_NOT_FOUND */
-/* Services that ask when they are told of a function, not first when they call it (TRG-33, TRG-68). */
-/* In the list and not seen yet: is_enabled is 0. */
-li_status lii_trigger_link_locked(lii_triggers *r, li_trigger *t, li_error *err);
 li_trigger *lii_trigger_unlink_locked(lii_triggers *r, const char *id, size_t len); /* with the registry's reference; NULL: none */
 
 /* ---- wiring.c */
