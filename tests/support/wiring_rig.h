@@ -16,6 +16,7 @@ static struct {
     int is_0_7;           /* no origin and no mark is stored */
     int is_0_8;           /* no mark is stored or removed */
     int is_in_memory;     /* the next engine has no storage */
+    const li_allocator *allocator;
     char log[8000];
 } watched;
 
@@ -131,6 +132,7 @@ static inline void open_app(void)
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
 
     options.clock = rig.w.clock;
+    options.allocator = watched.allocator;
     if (!watched.is_in_memory)
         open_watched(&options);
     MUST(li_jobs_open(&APP, NULL, NULL, NULL, &options, &rig.err));

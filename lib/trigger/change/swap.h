@@ -23,8 +23,8 @@ typedef struct lii_swap {
     size_t n_added;
     li_trigger *removed; /* linked by next_leaving */
     size_t n_removed;
-    size_t n_replaced; /* they count as added and as removed */
-    size_t n_linked;   /* so many of `added` are in the chains of their sources */
+    size_t n_replaced;           /* they count as added and as removed */
+    size_t n_linked;             /* so many of `added` are in the chains of their sources */
     const li_store_change *more; /* a row of a static table to write with it, or NULL */
     int is_committed;
 } lii_swap;

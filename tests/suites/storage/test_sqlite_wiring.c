@@ -6,6 +6,7 @@
 #include "support/wiring_rig.h"
 
 #include "support/place.h"
+#include "support/scarce.h"
 
 static void open_sqlite(li_engine_options *options)
 {
@@ -894,6 +895,63 @@ START_TEST(test_an_old_process_that_never_runs_leaves_an_edited_schedule_declare
 }
 END_TEST
 
+/* The new version edits two lines, and deletes the others. Errors are ignored, as a careless program does. */
+static void run_version(int is_old)
+{
+    li_function_on_upload(APP, "job", is_old ? "in-a" : "in-b", NULL);
+    li_function_set_variable(APP, "job", "A", is_old ? "old" : "new", NULL);
+    if (is_old) {
+        li_function_on_schedule(APP, "job", "rate(9 days)", NULL);
+        li_function_on_queue(APP, "job", "orders", NULL, NULL);
+        li_function_set_option(APP, "job", LI_OPTION_CONCURRENCY, 5, NULL, NULL);
+    }
+    if (li_engine_step(APP, NULL) != LI_OK)
+        li_engine_step(APP, NULL);
+}
+
+/* Returns 1 if an allocation has failed. */
+static int run_version_without_block(int is_old, int64_t number)
+{
+    scarce memory = { .left = -1 };
+    const li_allocator allocator = { &all_but_one_ops, &memory };
+    int has_failed;
+
+    watched.allocator = &allocator;
+    restart();
+    memory.left = number;
+    run_version(is_old);
+    has_failed = memory.left < 0;
+    memory.left = -1;
+    rig_close();
+    watched.allocator = NULL;
+    ck_assert_int_eq(memory.live, 0);
+    return has_failed;
+}
+
+START_TEST(test_no_failed_allocation_loses_wiring_or_its_state)
+{
+    li_mapping_info mapping;
+    int has_failed = 1;
+
+    restart();
+    MUST(li_local_queue_add(APP, "orders", NULL, 0, &rig.err));
+    run_version(1);
+    mapping = only_mapping();
+    MUST(li_trigger_set_enabled(APP, "job-s3-1", LI_Z, 0, &rig.err));
+    for (int64_t number = 0; has_failed; number++) {
+        has_failed = run_version_without_block(0, number);
+        has_failed |= run_version_without_block(1, number);
+        restart();
+        run_version(1);
+        ck_assert_str_eq(trigger_ids(), "job-s3-1 job-schedule-1 ");
+        ck_assert_str_eq(firing_buckets(), "");
+        ck_assert_str_eq(only_mapping().uuid, mapping.uuid);
+        ck_assert_int_eq(describe("job").reserved_concurrency, 5);
+        check_contains(attributes_of("job"), "old");
+    }
+}
+END_TEST
+
 Suite *suite_sqlite_wiring(void)
 {
     Suite *suite = suite_create("sqlite_wiring");
@@ -940,6 +998,7 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_loop_test(tcase, test_an_ended_mapping_has_one_heir, 0, 2);
     tcase_add_test(tcase, test_an_add_does_not_take_a_trigger_with_a_chosen_id);
     tcase_add_test(tcase, test_an_old_process_that_never_runs_leaves_an_edited_schedule_declared);
+    tcase_add_test(tcase, test_no_failed_allocation_loses_wiring_or_its_state);
     suite_add_tcase(suite, tcase);
     return suite;
 }
