@@ -136,7 +136,8 @@ li_status lii_option_note_call(li_engine *engine, const lii_option *option, int 
 
 lii_option lii_declared_option(const lii_declaration *d, char key[CLAIM_KEY_SIZE])
 {
-    lii_option option, named;
+    lii_option named = { .function = NULL };
+    lii_option option;
 
     snprintf(key, CLAIM_KEY_SIZE, "%s", d->key.ptr);
     memcpy(&option, d->value.ptr, sizeof option);

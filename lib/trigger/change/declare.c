@@ -205,19 +205,22 @@ static li_status find_ended(trigger_call *c, li_error *err)
 
 static li_status make_declared(trigger_call *c, li_error *err)
 {
-    li_status status = lii_trigger_make_as(c->registry->engine, c->kind, &c->spec, &c->trigger, err);
+    li_trigger *t;
+    li_status status = lii_trigger_make_as(c->registry->engine, c->kind, &c->spec, &t, err);
 
     if (status != LI_OK)
         return status;
-    c->trigger->declared = c->checksum;
-    c->trigger->origin = c->origin;
-    c->trigger->is_enabled = !c->spec.is_disabled;
-    c->trigger->sequence = c->registry->locked.sequence + 1;
-    status = lii_trigger_check_target(c->trigger, err);
+    t->declared = c->checksum;
+    t->origin = c->origin;
+    t->is_enabled = !c->spec.is_disabled;
+    t->sequence = c->registry->locked.sequence + 1;
+    status = lii_trigger_check_target(t, err);
     if (status == LI_OK)
-        status = lii_trigger_check_permission(c->trigger, err);
-    if (status != LI_OK)
-        lii_trigger_release(c->trigger);
+        status = lii_trigger_check_permission(t, err);
+    if (status == LI_OK)
+        c->trigger = t;
+    else
+        lii_trigger_release(t);
     return status;
 }
 
@@ -274,9 +277,9 @@ static li_status plan_swap(trigger_call *c, lii_swap *swap, li_error *err)
 static li_status check_default_id(const trigger_call *c, li_error *err)
 {
     const li_trigger *old = c->origin == LII_ORIGIN_PENDING ? lii_trigger_find(c->registry, c->spec.id) : NULL;
+    int has_default_id = old && lii_firing_of(old) && strcmp(old->id, old->journal_name) == 0;
 
-    if (!old || old->is_restored || !lii_firing_of(old) || strcmp(old->id, old->journal_name) != 0 ||
-        !lii_trigger_is_own(old))
+    if (!has_default_id || old->is_restored || !lii_trigger_is_own(old))
         return LI_OK;
     return lii_error(
         err, LI_E_CONFLICT, LI_DETAIL_NONE, old->id,
