@@ -75,7 +75,6 @@ struct li_trigger {
     int32_t is_listed;           /* registry lock; it has a reference of the registry's */
     int32_t is_foreign;          /* its events are as a client sent them: not known to be JSON */
     uint32_t declared;           /* sum of the words in which it was added or put, whatever was updated since */
-    uint32_t previous;           /* that sum of the declaration that a put has replaced; 0: none */
     int32_t is_restored;         /* changing; read from the store, and not put or updated since */
     int32_t is_direct;           /* kind->code->direct handles its events, and function may be empty */
     int32_t is_leaving;          /* changing; a swap (swap.h) is about to remove it */

@@ -1,7 +1,7 @@
 /* setting.c - stores the settings and variables of the short calls in function.c.
  *
  * While the function is open, a value is stored as kept, and gets its claim when the function closes. A call that
- * repeats a declaration leaves it one. */
+ * repeats or edits a declaration leaves it one. */
 #include "wiring/claim.h"
 
 static li_status write_declared(li_engine *engine, const lii_option *option, const li_event_config *config,
@@ -23,12 +23,14 @@ static int is_unchanged_setting(const lii_option *option, int64_t current)
     return !is_target && current == lii_option_checksum(option);
 }
 
-/* An old process that restarts during a rollout repeats the previous declaration. */
-static int repeats_claim(const lii_option *option, const option_claim *claim)
+/* A call that repeats or edits a declaration is one too, so that a start that fails leaves nothing behind. A second
+ * call of the same process may be an operator's. */
+static int continues_claim(li_engine *engine, const lii_option *option, const option_claim *claim)
 {
     int64_t value = lii_option_checksum(option);
+    int is_edit = claim_holds(claim) && !lii_program_declares(engine, lii_option_name(option));
 
-    return claim->is_owned && (value == claim->value || value == claim->previous);
+    return claim->is_owned && (is_edit || value == claim->value || value == claim->previous);
 }
 
 static li_status note_kept_call(li_engine *engine, const lii_option *option, const option_claim *claim, li_error *err)
@@ -49,7 +51,7 @@ static li_status set_options(li_engine *engine, const lii_option *options, size_
 
     for (size_t i = 0; i < n && status == LI_OK; i++) {
         status = lii_claim_read(engine, &options[i], &claims[i], err);
-        if (status == LI_OK && is_open && repeats_claim(&options[i], &claims[i]))
+        if (status == LI_OK && is_open && continues_claim(engine, &options[i], &claims[i]))
             status = lii_claim_write(engine, &options[i], &claims[i], lii_option_checksum(&options[i]), err);
     }
     if (status == LI_OK && (config || !is_unchanged_setting(options, claims->current)))
@@ -57,7 +59,7 @@ static li_status set_options(li_engine *engine, const lii_option *options, size_
     for (size_t i = 0; i < n && status == LI_OK; i++) {
         lii_baseline_unset(engine, options[i].function, options[i].which);
         if (is_open)
-            status = lii_option_note_call(engine, &options[i], !repeats_claim(&options[i], &claims[i]), err);
+            status = lii_option_note_call(engine, &options[i], !continues_claim(engine, &options[i], &claims[i]), err);
         else
             status = note_kept_call(engine, &options[i], &claims[i], err);
     }

@@ -151,12 +151,6 @@ static li_trigger *find_unchanged(const trigger_call *c)
     return t->is_restored || lii_trigger_is_as(t, c->kind, &c->spec) ? t : NULL;
 }
 
-/* An old process that restarts during a rollout repeats the declaration that t has replaced. */
-static int repeats_previous(const trigger_call *c, const li_trigger *t)
-{
-    return c->origin == LII_ORIGIN_PENDING && t->origin == LII_ORIGIN_DECLARED && t->previous == c->checksum;
-}
-
 /* ---- finding the ended trigger, or else a free ID */
 
 /* Sets c->trigger if the ended trigger with this ID is that of the call. *is_taken: there is one, or a listed one. */
@@ -247,7 +241,7 @@ static void make_room(const trigger_call *c, lii_swap *swap)
     }
 }
 
-/* Takes c->trigger. */
+/* Takes c->trigger. An edit of a declaration is one too, so that a start that fails leaves nothing behind. */
 static li_status plan_swap(trigger_call *c, lii_swap *swap, li_error *err)
 {
     lii_triggers *r = c->registry;
@@ -257,7 +251,7 @@ static li_status plan_swap(trigger_call *c, lii_swap *swap, li_error *err)
     li_status status;
 
     li_config_get(r->engine, "limits.triggers", &limit);
-    if (old && repeats_previous(c, old))
+    if (old && c->origin == LII_ORIGIN_PENDING && old->origin == LII_ORIGIN_DECLARED && !lii_trigger_is_own(old))
         t->origin = LII_ORIGIN_DECLARED;
     if (old)
         lii_swap_remove(swap, old);

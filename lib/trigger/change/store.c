@@ -47,8 +47,6 @@ void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origi
     lii_json_member_u64(&w, "sequence", t->sequence);
     lii_json_member_u64(&w, "created_ms", t->created_ms);
     lii_json_member_u64(&w, "declared", t->declared);
-    if (t->previous != 0)
-        lii_json_member_u64(&w, "previous", t->previous);
     if (lii_last_run_is_kept(t)) /* earlier times of its schedule were not missed */
         lii_json_member_u64(&w, "stored_ms", t->stored_ms);
     if (origin != LII_ORIGIN_GUESSED)
@@ -218,7 +216,6 @@ static li_status read_row(li_engine *engine, li_slice key, lii_json_value row, l
     t->created_ms = (uint64_t)created;
     lii_json_i64(lii_json_get(row, "declared", LI_Z), &declared);        /* 0.1 does not write it */
     t->declared = (uint32_t)declared;
-    t->previous = (uint32_t)lii_row_u64(row, "previous");
     lii_json_i64(lii_json_get(row, "stored_ms", LI_Z), &stored);
     t->stored_ms = (uint64_t)stored;
     t->origin = read_origin(t, row);

@@ -118,7 +118,6 @@ void lii_trigger_copy_life(li_trigger *t, const li_trigger *old)
 {
     t->sequence = old->sequence;
     t->created_ms = old->created_ms;
-    t->previous = old->origin == LII_ORIGIN_DECLARED && old->declared != t->declared ? old->declared : old->previous;
     atomic_store(&t->deliveries, atomic_load(&old->deliveries));
     atomic_store(&t->failures, atomic_load(&old->failures));
     atomic_store(&t->last_ms, atomic_load(&old->last_ms));

@@ -560,6 +560,50 @@ START_TEST(test_a_refused_call_does_not_double_an_edited_subscription)
 }
 END_TEST
 
+static char variable_seen[20];
+
+static int32_t note_variable(li_invocation *invocation, void *environment, void *user)
+{
+    snprintf(variable_seen, sizeof variable_seen, "%s", li_invocation_get_variable(invocation, "MODE"));
+    return note_run(invocation, environment, user);
+}
+
+static void declare_mode(const char *mode, const char *expression)
+{
+    MUST(li_function_add(APP, "pay", note_variable, NULL, &rig.err));
+    MUST(li_function_set_variable(APP, "pay", "MODE", mode, &rig.err));
+    put_schedule("pay", "pay", expression);
+}
+
+static void copy_options(void *out, const li_trigger_info *info)
+{
+    snprintf(out, 100, "%.*s", (int)info->options_len, info->options);
+}
+
+START_TEST(test_the_edits_of_a_start_that_fails_do_not_stay)
+{
+    li_engine *worker;
+    char options[100];
+
+    restart();
+    declare_mode("live", "rate(9 days)");
+    run_what_is_due();
+    worker = APP;
+    APP = open_process();
+    declare_mode("dry", "rate(8 days)");
+    rig_close();
+    APP = worker;
+    MUST(li_settings_refresh(APP, &rig.err));
+    MUST(li_invoke_event(APP, "pay", LI_Z, "{}", LI_Z, NULL, NULL, &rig.err));
+    await_runs(1);
+    ck_assert_str_eq(variable_seen, "live");
+    pass_renewals(1);
+    check_contains(attributes_of("pay"), "live");
+    MUST(li_trigger_get(APP, "pay", LI_Z, copy_options, options, &rig.err));
+    check_contains(options, "9 days");
+}
+END_TEST
+
 Suite *suite_postgres_wiring(void)
 {
     Suite *suite = suite_create("postgres_wiring");
@@ -592,6 +636,7 @@ Suite *suite_postgres_wiring(void)
     tcase_add_test(tcase, test_a_process_whose_clock_is_behind_counts_as_running);
     tcase_add_test(tcase, test_an_old_process_that_restarts_doubles_no_event_once_it_runs);
     tcase_add_test(tcase, test_a_refused_call_does_not_double_an_edited_subscription);
+    tcase_add_test(tcase, test_the_edits_of_a_start_that_fails_do_not_stay);
     suite_add_tcase(suite, tcase);
     return suite;
 }

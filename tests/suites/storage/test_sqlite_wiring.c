@@ -664,18 +664,17 @@ static void run_with_timeout(int64_t timeout_ms)
     run_what_is_due();
 }
 
-static void roll_timeout_back(void)
+static void change_timeout(void)
 {
-    run_with_timeout(5000);
+    run_with_timeout(7000);
 }
 
-START_TEST(test_a_kill_leaves_no_returning_setting_without_its_origin)
+START_TEST(test_a_kill_leaves_no_setting_without_its_origin)
 {
     run_with_timeout(5000);
-    run_with_timeout(7000);
     rig_close();
     watched.kill_at = _i + 1;
-    in_killed_process(roll_timeout_back);
+    in_killed_process(change_timeout);
     watched.kill_at = 0;
     restart();
     run_what_is_due();
@@ -986,7 +985,7 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_test(tcase, test_the_wiring_of_0_7_is_pruned_only_after_a_run_has_declared_it);
     tcase_add_test(tcase, test_a_prune_keeps_what_operators_and_long_calls_have_set);
     tcase_add_test(tcase, test_a_stale_timeout_does_not_prevent_a_mapping);
-    tcase_add_loop_test(tcase, test_a_kill_leaves_no_returning_setting_without_its_origin, 0, 4);
+    tcase_add_loop_test(tcase, test_a_kill_leaves_no_setting_without_its_origin, 0, 4);
     tcase_add_test(tcase, test_a_number_of_0_7_after_a_gap_is_not_of_a_short_call);
     tcase_add_loop_test(tcase, test_a_computed_schedule_does_not_fill_the_store, 0, 2);
     tcase_add_test(tcase, test_the_id_of_a_call_names_its_edited_trigger);
