@@ -5,6 +5,7 @@
  * any other. reconcile.c ends the rest. */
 #include "trigger/change/declare.h"
 
+#include "base/log.h"
 #include "trigger/change/swap.h"
 #include "trigger/schedule/schedule.h"
 
@@ -282,12 +283,31 @@ static li_status check_default_id(const trigger_call *c, li_error *err)
         old->id);
 }
 
+/* IDs are common to all services of a store. A declaration may move to another function, as when that is renamed. */
+static li_status check_other_function(const trigger_call *c, li_error *err)
+{
+    const li_trigger *old = c->origin == LII_ORIGIN_PENDING ? lii_trigger_find(c->registry, c->spec.id) : NULL;
+
+    if (!old || lii_function_stage(old->engine, old->function.ptr) != LII_FUNCTION_UNREGISTERED)
+        return LI_OK;
+    if (old->origin == LII_ORIGIN_OTHER && li_settings_is_shared(old->engine))
+        return lii_error(err, LI_E_CONFLICT, LI_DETAIL_NONE, old->id,
+                         "the ID %s belongs to a kept trigger of %s; choose another ID, or remove that trigger first",
+                         old->id, lii_trigger_label(old));
+    lii_log(lii_engine_logger(old->engine), LI_LOG_WARN,
+            "%s: the trigger %s replaces that of %s, which has the same ID; if both are meant to run, change one ID",
+            c->function, old->id, lii_trigger_label(old));
+    return LI_OK;
+}
+
 static li_status store_call(trigger_call *c, li_error *err)
 {
     lii_swap swap;
     li_status status = lii_swap_init(&swap, c->registry, 1);
 
     status = status == LI_OK ? check_default_id(c, err) : lii_no_memory(err, "a trigger");
+    if (status == LI_OK)
+        status = check_other_function(c, err);
     if (status == LI_OK)
         status = find_ended(c, err);
     if (status == LI_OK && !c->trigger)

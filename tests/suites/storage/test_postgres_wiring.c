@@ -604,6 +604,28 @@ START_TEST(test_the_edits_of_a_start_that_fails_do_not_stay)
 }
 END_TEST
 
+START_TEST(test_a_declaration_does_not_take_the_kept_schedule_of_another_service)
+{
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+
+    restart();
+    add_brief_function(APP, "bill");
+    put_schedule("bill", "declared", "rate(1 day)");
+    run_what_is_due();
+    put_schedule("bill", "kept", "rate(1 day)");
+    restart();
+    put_schedule("job", "declared", "rate(1 day)");
+    check_contains(watched.log, "job: the trigger declared replaces that of bill");
+    spec.kind = li_z("schedule");
+    spec.function = li_z("job");
+    spec.id = li_z("kept");
+    spec.options = li_z("{\"expression\":\"rate(1 day)\"}");
+    spec.flags = LI_TRIGGER_DECLARED;
+    ck_assert_int_eq(li_trigger_put(APP, &spec, NULL, &rig.err), LI_E_CONFLICT);
+    check_contains(rig.err.text, "a kept trigger of bill");
+}
+END_TEST
+
 Suite *suite_postgres_wiring(void)
 {
     Suite *suite = suite_create("postgres_wiring");
@@ -637,6 +659,7 @@ Suite *suite_postgres_wiring(void)
     tcase_add_test(tcase, test_an_old_process_that_restarts_doubles_no_event_once_it_runs);
     tcase_add_test(tcase, test_a_refused_call_does_not_double_an_edited_subscription);
     tcase_add_test(tcase, test_the_edits_of_a_start_that_fails_do_not_stay);
+    tcase_add_test(tcase, test_a_declaration_does_not_take_the_kept_schedule_of_another_service);
     suite_add_tcase(suite, tcase);
     return suite;
 }
