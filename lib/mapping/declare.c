@@ -181,7 +181,7 @@ li_status lii_mapping_revive(lii_mappings *r, const char *function, const char *
     }
     written = write_and_apply(r, &rows, err);
     if (last && written == LI_OK)
-        lii_log(lii_engine_logger(r->engine), LI_LOG_INFO, "%s: restored the mapping %s of %s", function, last->key.ptr,
+        lii_log(lii_engine_logger(r->engine), LI_LOG_WARN, "%s: restored the mapping %s of %s", function, last->key.ptr,
                 source_arn);
     lii_rows_fini(&ended);
     return status == LI_OK ? written : status;

@@ -57,7 +57,7 @@ static li_status restore_value(lii_review *review, const lii_option *option, opt
     status = lii_option_write(review->engine, option, &why);
     if (status != LI_OK)
         return check_change(review, option, status, &why);
-    lii_log(lii_engine_logger(review->engine), LI_LOG_INFO, "%s: restored the setting %s", option->function,
+    lii_log(lii_engine_logger(review->engine), LI_LOG_WARN, "%s: restored the setting %s", option->function,
             option_label(option));
     claim->current = value;
     return lii_claim_write(review->engine, option, claim, value, review->err);

@@ -210,7 +210,7 @@ static li_status resume_triggers(trigger_review *v)
     li_status status = LI_OK;
 
     for (size_t i = 0; i < v->swap.n_added; i++)
-        lii_log(lii_engine_logger(r->engine), LI_LOG_INFO, "%s: restored the trigger %s",
+        lii_log(lii_engine_logger(r->engine), LI_LOG_WARN, "%s: restored the trigger %s",
                 lii_trigger_label(v->swap.added[i].trigger), v->swap.added[i].trigger->id);
     for (size_t i = 0; i < r->locked.count && atomic_load(&r->program->has_outdated); i++)
         unskip_slot_of(r->locked.list[i]);
