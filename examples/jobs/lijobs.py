@@ -195,6 +195,7 @@ LI_Z = c_size_t(-1)
 LI_E_NOT_FOUND = -5
 LI_E_BUSY = -12
 LI_TRIGGER_DECLARED = 2
+LI_OPTION_CONCURRENCY = 1
 
 
 class Slice(ctypes.Structure):
@@ -270,8 +271,9 @@ class Worker:
         config = EventConfig(ctypes.sizeof(EventConfig), max_age_s=-1, max_retries=task.retries,
                              backoff_ms=max(1, int(task.backoff * 1000)), backoff_max_ms=86_400_000)
         call(li.li_jobs_register_poll, engine, name, math.ceil(task.timeout * 1000))
-        call(li.li_event_config_put, engine, name, LI_Z, None, c_size_t(0), byref(config), None)
-        call(li.li_function_set_concurrency, engine, name, LI_Z, c_int64(-1 if task.limit is None else task.limit))
+        call(li.li_function_configure, engine, name, byref(config))
+        limit = c_int64(-1 if task.limit is None else task.limit)
+        call(li.li_function_set_option, engine, name, LI_OPTION_CONCURRENCY, limit, None)
         if task.schedule:
             options = json.dumps({"expression": task.schedule, "input": "{}"}).encode()
             slices = [Slice(text, len(text)) for text in (b"schedule", name, name, options)]
