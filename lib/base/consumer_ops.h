@@ -10,6 +10,7 @@ typedef struct lii_record_past {
     uint32_t attempts;     /* that have failed */
     uint8_t interruptions; /* how often a process may have died while it ran; in a queue, its earlier deliveries */
     uint8_t crashes;       /* how often a process has died while it ran alone */
+    uint8_t is_overdue;    /* its broker would soon delete it, so it becomes a dead letter without running */
 } lii_record_past;
 
 /* A mark is stored before a record runs. If the process dies, it becomes an interruption, and ALONE also a crash. */
@@ -28,8 +29,11 @@ typedef struct lii_consumer_ops {
     int (*has_settled)(void *self); /* its acknowledgements would survive a crash; if not, it is asked again */
     int (*is_full)(void *self); /* the broker delivers no more until something is settled, so a batch need not wait */
 
-    /* LI_CONSUME_QUEUE_DEAD_LETTERS needs either the first of these, or the other two. */
-    int drops_to_dead_letters;            /* LI_SETTLE_DROP moves a message there */
+    /* The overdue records that wait in the source, which each fetch takes first. The part of such a source always opens a
+     * destination for them, unless the consumer has a dead-letter callback. */
+    size_t (*count_overdue)(void *self);
+
+    /* LI_CONSUME_QUEUE_DEAD_LETTERS uses that destination, or else needs these two. */
     uint64_t (*max_receives)(void *self); /* of its redrive policy; 0: it has none */
     uint64_t (*count_receives)(const li_item *item);
 
@@ -44,7 +48,7 @@ typedef struct lii_consumer_ops {
 
 static inline int lii_has_own_dead_letters(const lii_consumer_ops *ops)
 {
-    return ops && (ops->drops_to_dead_letters || ops->max_receives);
+    return ops && (ops->count_overdue || ops->max_receives);
 }
 
 #endif

@@ -31,7 +31,7 @@ from aws_lambda_powertools.utilities.data_classes.rabbit_mq_event import RabbitM
 from aws_lambda_powertools.utilities.parser import models
 from harness import read_lines, wait_until
 from mock_aws import enter_namespace
-from queue_consumers import rabbitmq_consumers, rabbitmq_options, sqs_consumers
+from queue_consumers import rabbitmq_consumers, rabbitmq_limits, rabbitmq_options, sqs_consumers
 from serve import serve
 
 HANDLER = """import json, time
@@ -261,7 +261,8 @@ def dynamodb(env):
         check_records(consumer, models.DynamoDBStreamModel, lambda text: client.put_item(TableName="odd", Item={"id": {"S": text}}))
 
 
-KINDS = {case.__name__: case for case in (rabbitmq, activemq, mongodb, sqs, kinesis, dynamodb, rabbitmq_consumers, rabbitmq_options, sqs_consumers)}
+KINDS = {case.__name__: case for case in (rabbitmq, activemq, mongodb, sqs, kinesis, dynamodb, rabbitmq_consumers, rabbitmq_limits,
+                                          rabbitmq_options, sqs_consumers)}
 
 
 def passes(kind):

@@ -1,7 +1,7 @@
 /* queue_consumer.c - the program that queue_consumers.py tests: queue_consumer URI WORKERS [QUEUE DEAD_LETTERS]...
  * DEAD_LETTERS may be empty. It prints each attempt, and stops at SIGTERM. The first word of a message tells the handler
  * what to do: "poison" fails, "once" fails at its first attempt, "gate" waits for SIGUSR1, and "work" takes 5 ms.
- * "request" prints its properties. SIGUSR2 pauses or resumes the first queue, and SIGHUP prints the health.
+ * "crash" ends the process, and "request" prints its properties. SIGUSR2 pauses or resumes the first queue, and SIGHUP prints the health.
  * Environment variables set more options. */
 #include <poll.h>
 #include <signal.h>
@@ -34,6 +34,8 @@ static int32_t handle(li_invocation *invocation, const li_batch_record *record, 
         printf("properties %s %s %zu\n", record->reply_to.ptr, record->content_type.ptr, record->correlation_id.len);
     while (begins_with(record, "gate") && !atomic_load(&is_gate_open))
         poll(NULL, 0, 10);
+    if (begins_with(record, "crash"))
+        _Exit(3);
     if (begins_with(record, "work"))
         poll(NULL, 0, 5);
     if (begins_with(record, "poison") || (begins_with(record, "once") && record->attempt == 1))
@@ -67,6 +69,8 @@ static li_status consume(li_engine *engine, const char *uri, const char *queue, 
         options.dead_letters = dead_letters;
         options.attempts = 2;
     }
+    if (getenv("ATTEMPTS"))
+        options.attempts = number_of("ATTEMPTS");
     return li_consume(engine, strncmp(uri, "amqp", 4) == 0 ? li_part_amqp() : li_part_aws(), uri, queue, handle,
                       &options, NULL, err);
 }

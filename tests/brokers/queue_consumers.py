@@ -18,7 +18,7 @@ import boto3
 import pika
 from harness import ServerProcess, wait_until
 
-IN_ORDER, DECLARE = 4, 8
+QUEUE_DEAD_LETTERS, IN_ORDER, DECLARE = 2, 4, 8
 TRANSIENT, AUTO_DELETE, EXCLUSIVE = 1, 2, 4
 
 
@@ -148,7 +148,7 @@ def clean_stops_repeat_nothing(rabbit, kind):
             consumer.wait_for_runs("work", min(500, len(bodies) - len(runs)))
         runs += consumer.runs()
         # The broker marks the prefetch of the last run as redelivered, which makes it suspect.
-        warnings = re.findall("lambdainvoke: (?!.*(?:did not finish it|has been delivered)).*", consumer.read_log())
+        warnings = re.findall("lambdainvoke: (?!.*did not finish it).*", consumer.read_log())
         assert not warnings, warnings
         assert kind == "quorum" or consumer.read_log().count("runs alone") <= 3
     assert sorted(runs) == bodies, f"{len(runs) - len(set(runs))} were repeated"
@@ -271,10 +271,9 @@ def a_queue_is_declared_whenever_it_is_missing(rabbit, kind):
         assert rabbit.depth(queue + "-dead") == 0
         channel.queue_delete(queue + "-dead")
         channel.basic_publish("", queue, "poison")
-        consumer.wait_for_log("NO_ROUTE")
+        consumer.wait_for_log("is a dead letter")
         assert rabbit.take(queue + "-dead")[1] == b"poison"
         channel.queue_declare(queue + "-dead", durable=True)
-    assert consumer.read_log().count("without x-dead-letter-exchange") == (kind == "quorum")
 
 
 def a_private_queue_outlasts_a_pause_and_returns_after_a_reconnection(rabbit):
@@ -319,16 +318,11 @@ def a_backlog_fills_all_batches(rabbit, kind, is_single):
     assert consumer.batches() == [500] * 12, consumer.batches()
 
 
-def a_stream_fills_all_batches(rabbit):
+def a_stream_is_refused(rabbit):
     rabbit.fill("stream", queue_type="stream")
-    with Consumer(rabbit.uri, 4, "stream", "", batch=500, wait_ms=300_000) as consumer, rabbit.channel() as channel:
-        def send_more():
-            for body in numbered("gate", 500):
-                channel.basic_publish("", "stream", body)
-            return len(consumer.batches()) == 4
-
-        wait_until("four batches", send_more, server=consumer, interval_s=1)
-        assert consumer.batches() == [500] * 4, consumer.batches()
+    with Consumer(rabbit.uri, 4, "stream", "") as consumer:
+        consumer.wait_for_log("is a RabbitMQ stream")
+        consumer.wait_for_health("is a RabbitMQ stream")
 
 
 def a_full_prefetch_begins_a_batch(rabbit):
@@ -368,10 +362,71 @@ def rabbitmq_options(env):
     side_by_side([*((a_queue_is_declared_whenever_it_is_missing, rabbit, kind) for kind in kinds),
                   *((a_backlog_fills_all_batches, rabbit, kind, is_single) for kind in kinds for is_single in (False, True)),
                   (a_refused_declaration_has_the_brokers_reason, rabbit), (a_prefetch_of_one_shares_long_jobs, rabbit),
-                  (a_stream_fills_all_batches, rabbit), (a_full_prefetch_begins_a_batch, rabbit), (failed_messages_stop_no_batches, rabbit)])
+                  (a_stream_is_refused, rabbit), (a_full_prefetch_begins_a_batch, rabbit), (failed_messages_stop_no_batches, rabbit)])
     a_private_queue_outlasts_a_pause_and_returns_after_a_reconnection(rabbit)
     for kind, batch in (("classic", 50), ("quorum", 1), ("quorum", 50)):
         order_holds_through_failures_pauses_stops_and_reconnections(rabbit, kind, batch)
+
+
+def drain(rabbit, queue):
+    with rabbit.channel() as channel:
+        return {channel.basic_get(queue, auto_ack=True)[2].decode() for _ in range(rabbit.depth(queue))}
+
+
+def restarts_lose_nothing(rabbit, word, dead_letters):
+    """The limit is the default of RabbitMQ 4. The queue "absent" does not exist, so NAME-dead takes its place."""
+    queue = f"restarts-{word}-{dead_letters}"
+    bodies = numbered(word, 100)
+    rabbit.fill(queue, bodies, queue_type="quorum", delivery_limit=20)
+    rabbit.fill("named")
+    target = "named" if dead_letters == "named" else queue + "-dead"
+    moved = set()
+    while len(moved) < len(bodies):
+        consumer = Consumer(rabbit.uri, 8, queue, dead_letters, attempts=2**32 - 1)
+        while consumer.poll() is None and not consumer.runs("poison") and "is a dead letter" not in consumer.read_log():
+            time.sleep(0.05)        # wait_until would take the crash for a failure
+        consumer.stop()
+        with contextlib.suppress(pika.exceptions.ChannelClosedByBroker):
+            moved |= drain(rabbit, target)
+        wait_until(lambda: f"all messages of {queue}, but {len(moved)} have moved", lambda: len(moved) + rabbit.depth(queue) >= len(bodies))
+    assert moved == set(bodies)
+
+
+def an_overdue_message_waits_without_a_queue(rabbit):
+    rabbit.fill("denied", ["good late"], queue_type="quorum", delivery_limit=20)
+    for _ in range(14):
+        with rabbit.channel() as channel:
+            channel.basic_reject(wait_until("the message", lambda c=channel: c.basic_get("denied")[0]).delivery_tag)
+    rabbit.call('rabbit_auth_backend_internal, add_user, [<<"reader">>, <<"pw">>, <<"test">>]')
+    rabbit.call('rabbit_auth_backend_internal, set_permissions, [<<"reader">>, <<"/">>, <<"^$">>, <<".*">>, <<".*">>, <<"test">>]')
+    with Consumer(rabbit.uri.replace("test:test", "reader:pw"), 2, "denied", "") as consumer:
+        consumer.wait_for_log("ACCESS_REFUSED")
+        consumer.wait_for_health("no dead-letter destination takes")
+        rabbit.fill("denied-dead", queue_type="quorum")
+        assert rabbit.take("denied-dead")[1] == b"good late"
+    assert not consumer.runs() and rabbit.depth("denied") == 0
+
+
+def queue_dead_letters_needs_no_exchange(rabbit):
+    rabbit.fill("own", numbered("poison", 50))
+    with Consumer(rabbit.uri, 4, "own", "", flags=QUEUE_DEAD_LETTERS, attempts=1) as consumer:
+        consumer.wait_for_log("is a dead letter")
+        rabbit.wait_for_depth("own-dead", 50)
+    assert drain(rabbit, "own-dead") == set(numbered("poison", 50)) and rabbit.depth("own") == 0
+
+
+def a_huge_message_is_not_rejected(rabbit):
+    rabbit.fill("huge", ["good".ljust(135_000_000)])
+    with Consumer(rabbit.uri, 1, "huge", "") as consumer:
+        consumer.wait_for_runs("good", 1)
+
+
+def rabbitmq_limits(env):
+    rabbit = Rabbit(env)
+    side_by_side([(restarts_lose_nothing, rabbit, "poison", ""), (restarts_lose_nothing, rabbit, "poison", "absent"),
+                  (restarts_lose_nothing, rabbit, "crash", ""), (restarts_lose_nothing, rabbit, "crash", "named"),
+                  (an_overdue_message_waits_without_a_queue, rabbit), (queue_dead_letters_needs_no_exchange, rabbit)])
+    a_huge_message_is_not_rejected(rabbit)
 
 
 # ---- SQS

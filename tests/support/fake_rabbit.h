@@ -35,7 +35,7 @@ typedef struct fake_rabbit {
     int has_rival;                   /* another consumer takes what is given back */
     int n_wrong;                     /* answers about a message that was not out */
     int refuses_depth;               /* it closes the channel of a queue.declare */
-    int is_stream;                   /* it counts no consumers */
+    int is_stream;                   /* it refuses a subscription with x-priority */
     int peer;                        /* the socket of the consumer */
     uint64_t last_tag;
     char consumer_tag[64]; /* of the latest basic.consume */
@@ -180,8 +180,6 @@ static inline void rabbit_tell_depth_locked(const fake_rabbit *r, int fd, int ch
     for (int i = 0; i < r->n_messages; i++)
         if (!r->messages[i].is_acked && !r->messages[i].tag)
             declared[9]++;
-    if (r->is_stream)
-        declared[13] = 0;
     if (r->refuses_depth)
         RABBIT_SAY(fd, channel, "\0\x14\0\x28\1\x93\7REFUSED\0\0\0\0");
     else
@@ -232,6 +230,10 @@ static inline void rabbit_answer(fake_rabbit *r, int fd, const rabbit_frame *f)
             RABBIT_SAY(fd, 1, "\0\x3c\0\x1f\1c");
         break;
     case 60020:
+        if (r->is_stream && memmem(f->data, f->len, "x-priority", 10)) {
+            RABBIT_SAY(fd, 1, "\0\x14\0\x28\1\x96\x18invalid arg 'x-priority'\0\0\0\0");
+            break;
+        }
         r->n_active++;
         if (memmem(f->data, f->len, "wake-", 5)) { /* it is canceled at once */
             r->n_wakes++;

@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "base/error.h"
+#include "base/utf8.h"
 #include "connector/rabbitmq/rabbit.h"
 
 enum { PERIOD_MS = 10000, UNSERVED_MS = 2000, PREFETCH_BYTES = 64 << 20, CONSUMER_TIMEOUT_MS = 30 * 60000 };
@@ -23,6 +24,8 @@ enum { SAMPLE_MS = 100, MAX_SAMPLE = 256 };
 /* A prefetch is reduced when it takes so many times the memory that it should. */
 enum { EXCESS = 4 };
 
+enum { NAME_MOST = 255 };
+
 /* ---- the prefetch */
 
 static int has_batches(const lii_rabbit *r)
@@ -30,10 +33,9 @@ static int has_batches(const lii_rabbit *r)
     return r->options.batch_size > 1;
 }
 
-/* A new subscription of a stream would begin at its end. */
 static int has_one_subscription(const lii_rabbit *r)
 {
-    return r->may_be_stream || r->options.prefetch > 0 || r->options.is_in_order;
+    return r->options.prefetch > 0 || r->options.is_in_order;
 }
 
 static size_t smaller(size_t a, size_t b)
@@ -153,7 +155,7 @@ uint32_t lii_rabbit_consumer_prefetch(lii_rabbit *r, const li_fetch *fetch)
  * connection stops those that the broker has sent. */
 int lii_rabbit_shrink_prefetch(lii_rabbit *r)
 {
-    int is_adjustable = has_batches(r) && r->options.prefetch == 0 && !r->may_be_stream;
+    int is_adjustable = has_batches(r) && r->options.prefetch == 0;
 
     if (!is_adjustable || r->unfetched_bytes / EXCESS <= prefetch_bytes(r) || r->n_out <= r->n_fetched)
         return 0;
@@ -182,7 +184,8 @@ static void send_consume(lii_rabbit *r, const char *tag, uint32_t prefetch)
 {
     amqp_basic_consume_t consume = { .queue = amqp_cstring_bytes(r->broker.queue),
                                      .consumer_tag = amqp_cstring_bytes(tag),
-                                     .nowait = 1 };
+                                     .nowait = 1,
+                                     .arguments = lii_rabbit_subscription_arguments() };
 
     send_qos(r, prefetch);
     send_request(r, AMQP_BASIC_CONSUME_METHOD, &consume);
@@ -318,16 +321,30 @@ static void requeue(lii_rabbit *r, uint64_t tag)
     r->n_out--;
 }
 
-/* A stream cannot take a message back, a quorum queue may put it at its tail, and an auto-delete queue would be deleted. */
+/* A quorum queue may put a returned message at its tail, and an auto-delete queue would be deleted. */
 static int stays_subscribed_in_pause(const lii_rabbit *r)
 {
-    return r->may_be_stream || r->options.is_in_order || r->declaration.queue.auto_delete;
+    return r->options.is_in_order || r->declaration.queue.auto_delete;
 }
 
-/* Lets a message wait here again, in the order of delivery. The mapping frees the emptied original. */
-static void keep_message(lii_rabbit *r, lii_rabbit_message *m)
+/* Inserts it in the order of delivery. */
+static void insert_message(lii_rabbit *r, lii_rabbit_message *m)
 {
     lii_rabbit_message **link = r->last_kept && r->last_kept->tag < m->tag ? &r->last_kept->next : &r->first;
+
+    while (*link && (*link)->tag < m->tag)
+        link = &(*link)->next;
+    m->next = *link;
+    *link = m;
+    if (!m->next)
+        r->last = &m->next;
+    r->last_kept = m;
+    r->unfetched_bytes += m->body_size;
+}
+
+/* Lets a message wait here again. The mapping frees the emptied original. */
+static void keep_message(lii_rabbit *r, lii_rabbit_message *m)
+{
     lii_rabbit_subscription *subscription = lii_rabbit_subscription_of(r, m);
     lii_rabbit_message *copy = lii_alloc(&r->broker.allocator, sizeof *copy);
 
@@ -338,26 +355,24 @@ static void keep_message(lii_rabbit *r, lii_rabbit_message *m)
     *copy = *m;
     lii_message_init(&m->event, &r->broker.allocator);
     lii_buf_init(&m->envelope, &r->broker.allocator);
-    while (*link && (*link)->tag < copy->tag)
-        link = &(*link)->next;
-    copy->next = *link;
-    *link = copy;
-    if (!copy->next)
-        r->last = &copy->next;
-    r->last_kept = copy;
-    r->unfetched_bytes += copy->body_size;
+    if (lii_rabbit_is_overdue(copy->n_deliveries))
+        lii_rabbit_add_overdue(r, copy);
+    else
+        insert_message(r, copy);
     if (subscription)
         subscription->n_unsettled++;
 }
 
 /* While there is a subscription, the broker would send a requeued message straight back. It is then requeued when the
- * connection is closed, or when the mapping fetches again. */
+ * connection is closed, or when the mapping fetches again. An overdue message has no delivery to spare. */
 void lii_rabbit_consumer_return(lii_rabbit *r, lii_rabbit_message *m)
 {
-    if (r->is_canceled)
-        requeue(r, m->tag);
-    else if (r->options.is_in_order || (r->is_paused && stays_subscribed_in_pause(r)))
+    int stays_subscribed = r->options.is_in_order || (r->is_paused && stays_subscribed_in_pause(r));
+
+    if (stays_subscribed || lii_rabbit_is_overdue(m->n_deliveries))
         keep_message(r, m);
+    else if (r->is_canceled)
+        requeue(r, m->tag);
     else if (lii_buf_add(&r->failed_tags, &m->tag, sizeof m->tag) != LI_OK)
         lii_rabbit_check(r, AMQP_STATUS_NO_MEMORY);
 }
@@ -399,14 +414,21 @@ static lii_record_past recall(const li_item *item)
 {
     const lii_rabbit_message *m = item->internal;
 
-    return (lii_record_past){ .interruptions = m->n_deliveries };
+    return (lii_record_past){ .interruptions = m->n_deliveries, .is_overdue = lii_rabbit_is_overdue(m->n_deliveries) };
+}
+
+static size_t count_overdue(void *self)
+{
+    const lii_rabbit *r = self;
+
+    return r->n_overdue;
 }
 
 static int delivers_no_more(void *self)
 {
     const lii_rabbit *r = self;
 
-    if (r->broker.state != LII_BROKER_OPEN || r->is_canceled || r->first || r->half)
+    if (r->broker.state != LII_BROKER_OPEN || r->is_canceled || r->first || r->overdue || r->half)
         return 0;
     for (int i = 0; i < r->extras.n && !ignores_extras(r); i++)
         if (!is_full(&r->extras.all[i]))
@@ -476,7 +498,8 @@ static void limit(void *self, size_t n_messages, size_t n_bytes)
     return_excess(r);
 }
 
-/* A crash resets the connection, and the broker then discards what it has not read. */
+/* A crash resets the connection, and the broker then discards what it has not read. It also counts a delivery of each
+ * overdue message. */
 static int has_settled(void *self)
 {
     lii_rabbit *r = self;
@@ -487,7 +510,7 @@ static int has_settled(void *self)
     lii_rabbit_read(r);
     if (r->last_tag != last_tag)
         r->broker.host->post_event(r->broker.host->host, LI_SOURCE_READY, NULL, 0);
-    if (r->n_qos == 0 || r->broker.state != LII_BROKER_OPEN)
+    if ((r->n_qos == 0 && !r->overdue) || r->broker.state != LII_BROKER_OPEN)
         return 1;
     lii_rabbit_watch(r);
     return 0;
@@ -500,7 +523,7 @@ static const lii_consumer_ops consumer_ops = { .hold_most_ms = CONSUMER_TIMEOUT_
                                                .is_full = delivers_no_more,
                                                .limit = limit,
                                                .has_settled = has_settled,
-                                               .drops_to_dead_letters = 1 };
+                                               .count_overdue = count_overdue };
 
 /* ---- opening */
 
@@ -516,25 +539,46 @@ static li_status read_options(lii_rabbit *r, const li_consume_options *o, li_err
     return lii_rabbit_declaration_read(r, o, err);
 }
 
+/* A name that leaves no room for the suffix is cut so far that the result cannot be that name again. */
+static void name_spare_queue(const char *queue, char name[NAME_MOST + 1])
+{
+    static const char suffix[] = "-dead";
+    size_t most = NAME_MOST - strlen(suffix);
+    size_t len = strlen(queue);
+
+    if (len > most)
+        len = lii_utf8_cut(queue, len, most - strlen(suffix));
+    snprintf(name, NAME_MOST + 1, "%.*s%s", (int)len, queue, suffix);
+}
+
+/* Without the option dead_letters, the destination is NAME-dead. That is declared only when a letter needs it, so a
+ * login that may not declare it can still consume. */
 static li_status open_dead_letters(li_part_consumer *c, lii_rabbit *r, li_error *err)
 {
+    char spare_queue[NAME_MOST + 1];
+    const char *queue = c->dead_letters ? c->dead_letters : spare_queue;
+    lii_rabbit_declaration *declaration;
     li_source link;
-    li_status status = lii_broker_open_uri(c->where, c->dead_letters, lii_rabbit_schemes, lii_rabbit_make, &link, err);
+    li_status status;
 
+    name_spare_queue(r->broker.queue, spare_queue);
+    status = lii_broker_open_uri(c->where, queue, lii_rabbit_schemes, lii_rabbit_make, &link, err);
     if (status != LI_OK)
         return status;
-    if (!r->declaration.dead_letters[0])
-        snprintf(r->unchecked_queue, sizeof r->unchecked_queue, "%s", c->dead_letters);
-    memcpy(((lii_rabbit *)link.self)->declaration.dead_letters, r->declaration.dead_letters,
-           sizeof r->declaration.dead_letters);
+    declaration = &((lii_rabbit *)link.self)->declaration;
+    if (!c->dead_letters || r->declaration.dead_letters[0])
+        snprintf(declaration->dead_letters, sizeof declaration->dead_letters, "%s", queue);
+    else
+        snprintf(r->unchecked_queue, sizeof r->unchecked_queue, "%s", queue);
     snprintf(c->on_failure, sizeof c->on_failure, "%s", ((const lii_broker *)link.self)->arn);
-    if (lii_rabbit_publisher_new(link.self, &c->destination) != LI_OK)
+    if (lii_rabbit_publisher_new(link.self, spare_queue, &c->destination) != LI_OK)
         return lii_no_memory(err, "a destination");
     return LI_OK;
 }
 
 li_status lii_rabbit_consumer_open(li_engine *engine, li_part_consumer *c, li_error *err)
 {
+    int has_callback = c->options && c->options->on_dead_letter;
     li_source source;
     li_status status;
 
@@ -548,7 +592,7 @@ li_status lii_rabbit_consumer_open(li_engine *engine, li_part_consumer *c, li_er
         return status;
     if (c->options)
         status = read_options(source.self, c->options, err);
-    if (status == LI_OK && c->dead_letters)
+    if (status == LI_OK && !has_callback)
         status = open_dead_letters(c, source.self, err);
     if (status != LI_OK) {
         lii_rabbit_free(source.self);

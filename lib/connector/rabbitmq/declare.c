@@ -1,5 +1,5 @@
 /* declare.c - declares a consumer's queues, exchanges and bindings. link.c calls it on each new connection, consumer.c
- * after a pause, and publisher.c when the dead-letter queue has vanished. */
+ * after a pause, and publisher.c when a dead-letter queue is missing. */
 #include "connector/rabbitmq/rabbit.h"
 
 typedef int requester(lii_rabbit *r, amqp_method_number_t id, void *method);
@@ -77,11 +77,9 @@ static int declare_source(lii_rabbit *r, requester *request)
 }
 
 /* It asks first, because the broker would refuse the declaration of an existing queue that has other arguments. */
-static int declare_dead_letters(lii_rabbit *r)
+int lii_rabbit_declare_missing(lii_rabbit *r, const char *name)
 {
-    amqp_queue_declare_t queue = { .queue = amqp_cstring_bytes(r->declaration.dead_letters),
-                                   .passive = 1,
-                                   .durable = 1 };
+    amqp_queue_declare_t queue = { .queue = amqp_cstring_bytes(name), .passive = 1, .durable = 1 };
     amqp_channel_close_ok_t closed = { 0 };
     amqp_rpc_reply_t reply;
     int is_missing;
@@ -101,41 +99,9 @@ static int declare_dead_letters(lii_rabbit *r)
     return !is_missing || request_and_wait(r, AMQP_QUEUE_DECLARE_METHOD, &queue);
 }
 
-static li_slice slice_of_bytes(amqp_bytes_t bytes)
-{
-    return lii_piece(bytes.bytes, bytes.len);
-}
-
-/* The ptr is NULL if the queue has no such argument of the type string. */
-static li_slice find_queue_argument(const lii_rabbit *r, const char *name)
-{
-    const amqp_table_t *arguments = &r->declaration.queue.arguments;
-
-    for (int i = 0; i < arguments->num_entries; i++) {
-        const amqp_table_entry_t *each = &arguments->entries[i];
-
-        if (each->value.kind == AMQP_FIELD_KIND_UTF8 && lii_slice_is(slice_of_bytes(each->key), name))
-            return slice_of_bytes(each->value.value.bytes);
-    }
-    return (li_slice){ NULL, 0 };
-}
-
-/* It must not add the arguments, because the broker refuses a declaration that differs from an existing queue. */
-void lii_rabbit_check_dead_letter_exchange(lii_rabbit *r)
-{
-    int is_quorum = lii_slice_is(find_queue_argument(r, "x-queue-type"), "quorum");
-
-    if (r->declaration.has_warned || !is_quorum || find_queue_argument(r, "x-dead-letter-exchange").ptr)
-        return;
-    r->declaration.has_warned = 1;
-    lii_broker_report(
-        &r->broker, LI_SOURCE_WARNING,
-        "the quorum queue is declared without x-dead-letter-exchange, so crashes and restarts can make the broker drop messages; add that argument for a new queue. An existing queue needs a policy instead, which the consumer cannot see");
-}
-
 int lii_rabbit_declare(lii_rabbit *r)
 {
-    if (r->declaration.dead_letters[0] && !declare_dead_letters(r))
+    if (r->declaration.dead_letters[0] && !lii_rabbit_declare_missing(r, r->declaration.dead_letters))
         return 0;
     return declare_source(r, request_and_wait);
 }

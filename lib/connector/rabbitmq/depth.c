@@ -71,8 +71,6 @@ void lii_rabbit_depth_take(lii_rabbit *r, const amqp_method_t *response)
     } else if (response->id == AMQP_QUEUE_DECLARE_OK_METHOD) {
         const amqp_queue_declare_ok_t *queue = response->decoded;
 
-        if (queue->consumer_count > 0) /* a stream always reports 0 */
-            r->may_be_stream = 0;
         r->depth.n = (int64_t)queue->message_count + (int64_t)r->n_out;
         r->depth.read_ms = lii_broker_now_ms(&r->broker);
         r->depth.due_ms = r->depth.read_ms + INTERVAL_MS;

@@ -6,7 +6,7 @@
 #include "base/letter.h"
 #include "connector/rabbitmq/rabbit.h"
 
-enum { MAX_ADDED = LII_LETTER_ADDED_MOST + 2 };
+enum { MAX_ADDED = LII_LETTER_ADDED_MOST + 2, POOL_BYTES = 4096 };
 
 static amqp_bytes_t bytes_of(li_slice text)
 {
@@ -78,4 +78,17 @@ amqp_basic_properties_t *lii_rabbit_letter_properties(const li_record *record, c
     p->_flags |= AMQP_BASIC_DELIVERY_MODE_FLAG;
     p->delivery_mode = AMQP_DELIVERY_PERSISTENT;
     return p;
+}
+
+int lii_rabbit_letter_is_overdue(const li_record *record)
+{
+    amqp_pool_t pool;
+    void *decoded;
+    int is_overdue = 0;
+
+    init_amqp_pool(&pool, POOL_BYTES);
+    if (amqp_decode_properties(AMQP_BASIC_CLASS, &pool, bytes_of(record->properties), &decoded) == AMQP_STATUS_OK)
+        is_overdue = lii_rabbit_is_overdue(lii_rabbit_count_redeliveries(decoded));
+    empty_amqp_pool(&pool);
+    return is_overdue;
 }

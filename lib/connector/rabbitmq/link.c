@@ -141,14 +141,35 @@ int lii_rabbit_log_in(lii_rabbit *r, int heartbeat_s)
     return lii_rabbit_succeeded(r, amqp_get_rpc_reply(r->connection));
 }
 
-static int subscribe(lii_rabbit *r)
+/* A subscription of a stream would begin at its end, and skip all earlier messages. AMQP does not tell the type of a
+ * queue, but a stream refuses the argument x-priority, and 0 is the default of the other types. */
+amqp_table_t lii_rabbit_subscription_arguments(void)
+{
+    static const char name[] = "x-priority";
+    static const amqp_table_entry_t priority = { { sizeof name - 1, (void *)(uintptr_t)name },
+                                                 { AMQP_FIELD_KIND_I32, { .i32 = 0 } } };
+
+    return (amqp_table_t){ 1, (amqp_table_entry_t *)(uintptr_t)&priority };
+}
+
+/* The broker's text ends with the queue's type, but a long queue name cuts that off. */
+static void explain_stream(lii_rabbit *r)
+{
+    if (!strstr(r->why, "invalid arg 'x-priority'"))
+        return;
+    fail(r, LI_E_NOTSUP, "the queue is a RabbitMQ stream, which is not supported",
+         "a stream stores no position, so each restart would skip messages; use a quorum queue", LI_Z);
+}
+
+static void subscribe(lii_rabbit *r)
 {
     amqp_basic_qos(r->connection, LII_RABBIT_CHANNEL, 0, (uint16_t)r->subscription.prefetch, 0);
     if (!lii_rabbit_succeeded(r, amqp_get_rpc_reply(r->connection)))
-        return 0;
+        return;
     amqp_basic_consume(r->connection, LII_RABBIT_CHANNEL, amqp_cstring_bytes(r->broker.queue),
-                       amqp_cstring_bytes(r->subscription.tag), 0, 0, 0, amqp_empty_table);
-    return lii_rabbit_succeeded(r, amqp_get_rpc_reply(r->connection));
+                       amqp_cstring_bytes(r->subscription.tag), 0, 0, 0, lii_rabbit_subscription_arguments());
+    if (!lii_rabbit_succeeded(r, amqp_get_rpc_reply(r->connection)))
+        explain_stream(r);
 }
 
 /* Waits until the turn has read all that there was. Returns 0 at the deadline, or if the connection is being closed. */
@@ -218,8 +239,6 @@ static void *connect_thread(void *user)
 void lii_rabbit_connect(lii_rabbit *r, int is_probe)
 {
     r->is_probe = is_probe;
-    r->may_be_stream = 1;
-    r->is_stream_reported = 0;
     lii_owed_clear(&r->owed);
     r->connection = amqp_new_connection();
     r->broker.generation++;
@@ -235,6 +254,7 @@ void lii_rabbit_connect(lii_rabbit *r, int is_probe)
     r->is_watched = 0;
     lii_buf_clear(&r->failed_tags);
     r->last = &r->first;
+    r->last_overdue = &r->overdue;
     atomic_store_explicit(&r->is_done, 0, memory_order_relaxed);
     atomic_store(&r->is_closing, 0);
     atomic_store(&r->fd, -1);
@@ -254,7 +274,6 @@ void lii_rabbit_connected(lii_rabbit *r)
     if (r->status == LI_OK) {
         r->needs_probe = 0;
         lii_broker_opened(&r->broker);
-        lii_rabbit_check_dead_letter_exchange(r);
         if (r->is_probe)
             lii_rabbit_close(r);
         else
@@ -288,6 +307,25 @@ void lii_rabbit_drop_all(lii_rabbit *r)
     r->last = &r->first;
     r->last_kept = NULL;
     r->unfetched_bytes = 0;
+}
+
+void lii_rabbit_add_overdue(lii_rabbit *r, lii_rabbit_message *m)
+{
+    m->next = NULL;
+    *r->last_overdue = m;
+    r->last_overdue = &m->next;
+    r->n_overdue++;
+}
+
+lii_rabbit_message *lii_rabbit_take_overdue(lii_rabbit *r)
+{
+    lii_rabbit_message *m = r->overdue;
+
+    r->overdue = m->next;
+    if (!r->overdue)
+        r->last_overdue = &r->overdue;
+    r->n_overdue--;
+    return m;
 }
 
 /* The shutdown interrupts the thread's login, poll or heartbeat. */
@@ -343,6 +381,8 @@ void lii_rabbit_close(lii_rabbit *r)
         amqp_destroy_connection(r->connection);
     r->connection = NULL;
     lii_rabbit_drop_all(r);
+    while (r->overdue)
+        lii_rabbit_drop(r, lii_rabbit_take_overdue(r));
     if (r->half)
         lii_rabbit_drop(r, r->half);
     r->half = NULL;
@@ -430,8 +470,12 @@ static void whole(lii_rabbit *r)
 
     r->half = NULL;
     r->n_out++;
-    r->unfetched_bytes += m->body_size;
     r->last_tag = m->tag;
+    if (r->broker.is_consumer && lii_rabbit_is_overdue(m->n_deliveries)) {
+        lii_rabbit_add_overdue(r, m);
+        return;
+    }
+    r->unfetched_bytes += m->body_size;
     m->next = *at;
     *at = m;
     if (at == r->last)
@@ -443,36 +487,18 @@ static void whole(lii_rabbit *r)
     }
 }
 
+/* A consumer rejects nothing, because the broker may then delete the message. The broker's own limit is at most 512 MiB. */
+static int is_huge(const lii_rabbit *r, const lii_rabbit_message *m)
+{
+    return !r->broker.is_consumer && m->body_size > MESSAGE_MOST;
+}
+
 static void reject_huge(lii_rabbit *r)
 {
     lii_broker_report(&r->broker, LI_SOURCE_SKIPPED, "a message of more than 128 MB is rejected");
     lii_rabbit_reject(r, r->half->tag);
     lii_rabbit_drop(r, r->half);
     r->half = NULL;
-}
-
-static int has_stream_offset(const amqp_basic_properties_t *p)
-{
-    if (!(p->_flags & AMQP_BASIC_HEADERS_FLAG))
-        return 0;
-    for (int i = 0; i < p->headers.num_entries; i++)
-        if (lii_slice_is(lii_piece(p->headers.entries[i].key.bytes, p->headers.entries[i].key.len), "x-stream-offset"))
-            return 1;
-    return 0;
-}
-
-/* AMQP does not tell the type of a queue. A stream adds a header to each message, but a copy in an ordinary queue keeps
- * that header, so the warning waits for the consumer count of depth.c. */
-static void report_stream(lii_rabbit *r)
-{
-    int has_evidence = r->last_tag > 0 && (r->depth.n >= 0 || r->depth.is_refused);
-
-    if (!r->may_be_stream || !has_evidence || r->is_stream_reported)
-        return;
-    r->is_stream_reported = 1;
-    lii_broker_report(
-        &r->broker, LI_SOURCE_WARNING,
-        "the queue is a stream, whose position is not stored, so a restart or a reconnection skips messages; use a quorum queue");
 }
 
 /* Returns the number of the subscription, or 0 if it has been canceled. */
@@ -516,19 +542,18 @@ static int take_content(lii_rabbit *r, const amqp_frame_t *f)
 
     if (f->frame_type == AMQP_FRAME_HEADER) {
         m->body_size = f->payload.properties.body_size;
-        r->may_be_stream = r->may_be_stream && has_stream_offset(f->payload.properties.decoded);
         lii_rabbit_write(m, f->payload.properties.decoded, m->is_again);
         lii_rabbit_keep_properties(m, f->payload.properties.decoded, f->payload.properties.raw);
     } else if (f->frame_type == AMQP_FRAME_BODY) {
         m->n_received += f->payload.body_fragment.len;
-        if (m->body_size <= MESSAGE_MOST)
+        if (!is_huge(r, m))
             lii_buf_add(&m->event.body, f->payload.body_fragment.bytes, f->payload.body_fragment.len);
     }
     if (m->event.text.status != LI_OK || m->event.body.status != LI_OK || m->envelope.status != LI_OK)
         return AMQP_STATUS_NO_MEMORY;
     if (m->n_received < m->body_size)
         return AMQP_STATUS_OK;
-    if (m->body_size > MESSAGE_MOST)
+    if (is_huge(r, m))
         reject_huge(r);
     else
         whole(r);
@@ -589,7 +614,6 @@ void lii_rabbit_read(lii_rabbit *r)
             status = take_frame(r, &frame);
         lii_rabbit_check(r, status);
     }
-    report_stream(r);
     check_silence(r);
 }
 

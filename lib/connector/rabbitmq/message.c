@@ -153,7 +153,7 @@ static void table(lii_json_writer *w, const amqp_table_t *all, int depth)
 }
 
 /* A quorum queue sets the header at each redelivery. On a first delivery, it can only be a copy from another queue. */
-static uint8_t count_redeliveries(const amqp_basic_properties_t *p)
+uint8_t lii_rabbit_count_redeliveries(const amqp_basic_properties_t *p)
 {
     int n_headers = p->_flags & AMQP_BASIC_HEADERS_FLAG ? p->headers.num_entries : 0;
 
@@ -174,7 +174,7 @@ void lii_rabbit_write(lii_rabbit_message *m, const amqp_basic_properties_t *p, i
     static const amqp_table_t none = { 0, NULL };
     lii_json_writer w;
 
-    m->n_deliveries = is_again ? count_redeliveries(p) : 0;
+    m->n_deliveries = is_again ? lii_rabbit_count_redeliveries(p) : 0;
     lii_json_begin(&w, &m->event.text);
     lii_json_open(&w, '{');
     lii_json_key(&w, "basicProperties");

@@ -28,6 +28,7 @@ typedef struct letter {
 typedef struct publisher {
     lii_rabbit *link;
     li_source_host host;
+    char spare_queue[256];
     /* link->lock protects these three, and the closing of link->fd. */
     letter *first, **last;
     int is_busy;
@@ -182,7 +183,7 @@ static void await_confirmation(publisher *p)
         fail_with(p, AMQP_STATUS_TIMEOUT);
 }
 
-static int write_letter(const lii_rabbit *r, const li_record *record)
+static int write_letter(const lii_rabbit *r, const char *queue, const li_record *record)
 {
     amqp_bytes_t body = { record->body.len, (void *)(uintptr_t)record->body.ptr };
     const amqp_basic_properties_t *properties;
@@ -193,10 +194,47 @@ static int write_letter(const lii_rabbit *r, const li_record *record)
     init_amqp_pool(&pool, POOL_BYTES);
     properties = lii_rabbit_letter_properties(record, r->broker.user[0] ? r->broker.user : "guest", &pool);
     if (properties)
-        error = amqp_basic_publish(r->connection, LII_RABBIT_CHANNEL, amqp_empty_bytes,
-                                   amqp_cstring_bytes(r->broker.queue), is_mandatory, 0, properties, body);
+        error = amqp_basic_publish(r->connection, LII_RABBIT_CHANNEL, amqp_empty_bytes, amqp_cstring_bytes(queue),
+                                   is_mandatory, 0, properties, body);
     empty_amqp_pool(&pool);
     return error;
+}
+
+static void publish_once(publisher *p, const char *queue, const li_record *record)
+{
+    int error;
+
+    p->status = LI_OK;
+    p->is_awaited = 1;
+    p->n_published++;
+    error = write_letter(p->link, queue, record);
+    if (error == AMQP_STATUS_OK)
+        await_confirmation(p);
+    else
+        fail_with(p, error);
+}
+
+/* Declares the queue if it is missing and the consumer may do that. The letter then follows at once, because the
+ * process may not live until its next attempt. */
+static void publish_to(publisher *p, const char *queue, const li_record *record)
+{
+    int may_declare = queue == p->spare_queue || p->link->declaration.dead_letters[0];
+
+    publish_once(p, queue, record);
+    if (p->status != LI_E_NOT_FOUND || !p->link->connection || !may_declare)
+        return;
+    if (lii_rabbit_declare_missing(p->link, queue))
+        publish_once(p, queue, record);
+    else
+        fail_link(p);
+}
+
+static int needs_spare_queue(const publisher *p, const li_record *record)
+{
+    int is_refused = p->link->connection && (p->status == LI_E_NOT_FOUND || p->status == LI_E_FULL);
+    int has_tried_spare = strcmp(p->link->broker.queue, p->spare_queue) == 0 && p->link->declaration.dead_letters[0];
+
+    return is_refused && !has_tried_spare && lii_rabbit_letter_is_overdue(record);
 }
 
 /* During the backoff after a failed connection attempt, that failure is the result of each letter. A connection that
@@ -204,7 +242,6 @@ static int write_letter(const lii_rabbit *r, const li_record *record)
 static void publish(publisher *p, const li_record *record)
 {
     lii_broker *broker = &p->link->broker;
-    int error;
 
     while (read_frame(p, 0))
         broker->again_ms = 0;
@@ -216,16 +253,9 @@ static void publish(publisher *p, const li_record *record)
         note_blocked(p);
         return;
     }
-    p->status = LI_OK;
-    p->is_awaited = 1;
-    p->n_published++;
-    error = write_letter(p->link, record);
-    if (error == AMQP_STATUS_OK)
-        await_confirmation(p);
-    else
-        fail_with(p, error);
-    if (p->status == LI_E_NOT_FOUND && p->link->connection && !lii_rabbit_declare(p->link)) /* for the next attempt */
-        fail_link(p);
+    publish_to(p, broker->queue, record);
+    if (needs_spare_queue(p, record))
+        publish_to(p, p->spare_queue, record);
     broker->again_ms = 0;
 }
 
@@ -341,7 +371,7 @@ static void publisher_free(void *self)
     lii_rabbit_free(r);
 }
 
-li_status lii_rabbit_publisher_new(lii_rabbit *link, li_destination *destination)
+li_status lii_rabbit_publisher_new(lii_rabbit *link, const char *spare_queue, li_destination *destination)
 {
     static const li_destination_ops ops = { sizeof ops,    1, LI_DESTINATION_DURABLE, "rabbitmq", publisher_put,
                                             publisher_free };
@@ -352,6 +382,7 @@ li_status lii_rabbit_publisher_new(lii_rabbit *link, li_destination *destination
         return LI_E_NOMEM;
     }
     p->link = link;
+    snprintf(p->spare_queue, sizeof p->spare_queue, "%s", spare_queue);
     p->last = &p->first;
     p->status = LI_E_BUSY;
     p->host = (li_source_host){ .size = sizeof p->host, .now_ms = real_now_ms, .state = take_state, .host = p };

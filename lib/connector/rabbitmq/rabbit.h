@@ -29,6 +29,10 @@
 
 enum { LII_RABBIT_BACK_MS = 3000 }; /* what was given back is waited for as long as it comes, and no longer than this */
 
+/* A quorum queue of RabbitMQ 4 deletes a message after 20 redeliveries. A consumer's message is overdue from this
+ * delivery on, which leaves a few more for the attempts to move it. */
+enum { LII_RABBIT_OVERDUE_DELIVERY = 15 };
+
 /* The broker closes the channel of a request that it refuses, so each passive queue.declare has a channel of its own. */
 enum { LII_RABBIT_CHANNEL = 1, LII_RABBIT_DEPTH_CHANNEL = 2, LII_RABBIT_CHECK_CHANNEL = 3 };
 
@@ -76,7 +80,6 @@ typedef struct lii_rabbit_declaration {
     lii_rabbit_binding *bindings;
     size_t n_bindings;
     char dead_letters[256]; /* a queue to declare if it is missing, or "" */
-    int32_t has_warned;     /* of a quorum queue without a dead-letter exchange */
 } lii_rabbit_declaration;
 
 typedef struct lii_rabbit {
@@ -84,13 +87,11 @@ typedef struct lii_rabbit {
     amqp_connection_state_t connection;
     pthread_mutex_t io_lock;  /* for each call on an open connection, because librabbitmq is not thread-safe */
     uint32_t n_subscriptions; /* so far */
-    int32_t may_be_stream;    /* neither a message nor the consumer count has shown an ordinary queue */
-    int32_t is_stream_reported;
-    lii_owed owed;       /* any frame, while a request of depth.c is in flight */
-    int32_t needs_probe; /* the broker has not been reached since a connection failed */
-    int32_t is_probe;    /* this connection only logs in, for the health check */
-    int32_t status;      /* what the thread has come to: a li_status */
-    const char *reason;  /* a StateTransitionReason; NULL: none */
+    lii_owed owed;            /* any frame, while a request of depth.c is in flight */
+    int32_t needs_probe;      /* the broker has not been reached since a connection failed */
+    int32_t is_probe;         /* this connection only logs in, for the health check */
+    int32_t status;           /* what the thread has come to: a li_status */
+    const char *reason;       /* a StateTransitionReason; NULL: none */
     char why[256];
     int32_t has_logged_in;
     pthread_t thread;
@@ -100,16 +101,18 @@ typedef struct lii_rabbit {
     int32_t has_thread;
     pthread_mutex_t lock; /* for is_watched, and for setting is_closing */
     pthread_cond_t changed;
-    int32_t is_watched;                /* the thread is to post an event when the socket is readable */
-    lii_rabbit_message *first, **last; /* whole ones */
-    lii_rabbit_message **gap;          /* n_back > 0: in front of what crossed them on the line */
-    size_t n_out;                      /* that the broker waits for an answer about */
-    size_t n_fetched;                  /* those of them that the mapping has */
-    size_t unfetched_bytes;            /* of the whole ones' bodies */
-    lii_rabbit_message *last_kept;     /* the whole one that the mapping has returned last, or NULL */
-    size_t n_back;                     /* that were given back and are to come again, before anything else is given */
-    uint64_t back_ms;                  /* and until when they are waited for */
-    lii_rabbit_message *half;          /* the one that is arriving */
+    int32_t is_watched;                          /* the thread is to post an event when the socket is readable */
+    lii_rabbit_message *first, **last;           /* whole ones */
+    lii_rabbit_message *overdue, **last_overdue; /* whole ones of a consumer, which are fetched first */
+    size_t n_overdue;
+    lii_rabbit_message **gap;      /* n_back > 0: in front of what crossed them on the line */
+    size_t n_out;                  /* that the broker waits for an answer about */
+    size_t n_fetched;              /* those of them that the mapping has */
+    size_t unfetched_bytes;        /* of the whole ones' bodies */
+    lii_rabbit_message *last_kept; /* the whole one that the mapping has returned last, or NULL */
+    size_t n_back;                 /* that were given back and are to come again, before anything else is given */
+    uint64_t back_ms;              /* and until when they are waited for */
+    lii_rabbit_message *half;      /* the one that is arriving */
     uint64_t last_tag;
     uint64_t settled_tag; /* it and all before it have their answer */
     lii_buf failed_tags;  /* uint64_t: the failed messages that are to be requeued, in their order */
@@ -152,6 +155,11 @@ typedef struct lii_rabbit {
     char unchecked_queue[256]; /* a consumer's dead-letter queue, until the broker has said whether it exists */
 } lii_rabbit;
 
+static inline int lii_rabbit_is_overdue(uint8_t n_earlier_deliveries)
+{
+    return n_earlier_deliveries + 1 >= LII_RABBIT_OVERDUE_DELIVERY;
+}
+
 /* ---- source.c */
 extern const lii_broker_scheme lii_rabbit_schemes[];
 lii_broker_make lii_rabbit_make;
@@ -173,22 +181,25 @@ int lii_rabbit_shrink_prefetch(lii_rabbit *r); /* returns 1 if a new connection 
 li_status lii_rabbit_declaration_read(lii_rabbit *r, const li_consume_options *options, li_error *err);
 
 /* ---- declare.c */
-int lii_rabbit_declare(lii_rabbit *r);                     /* blocks, and fails like lii_rabbit_log_in */
-void lii_rabbit_declare_again(lii_rabbit *r);              /* does not wait; a refusal loses the connection */
-void lii_rabbit_check_dead_letter_exchange(lii_rabbit *r); /* warns at most once */
+int lii_rabbit_declare(lii_rabbit *r);                            /* blocks, and fails like lii_rabbit_log_in */
+int lii_rabbit_declare_missing(lii_rabbit *r, const char *queue); /* likewise */
+void lii_rabbit_declare_again(lii_rabbit *r);                     /* does not wait; a refusal loses the connection */
 
-/* ---- publisher.c. link is an unopened source of the dead-letter queue. It is taken, also after LI_E_NOMEM. */
-li_status lii_rabbit_publisher_new(lii_rabbit *link, li_destination *destination);
+/* ---- publisher.c. link is an unopened source of the dead-letter queue. It is taken, also after LI_E_NOMEM. spare_queue
+ * is NAME-dead, which gets the overdue messages that the link's queue does not take. */
+li_status lii_rabbit_publisher_new(lii_rabbit *link, const char *spare_queue, li_destination *destination);
 
 /* ---- letter.c. The result points into the record and the pool. user is the publisher's. Returns NULL if memory runs
  * out. */
 amqp_basic_properties_t *lii_rabbit_letter_properties(const li_record *record, const char *user, amqp_pool_t *pool);
+int lii_rabbit_letter_is_overdue(const li_record *record);
 
 /* ---- link.c */
 /* Blocks until r->connection has its first channel. heartbeat_s is the longest timeout to negotiate, or 0 for no
  * heartbeats. After a failure, this function and the next return 0, and set status, reason and why. */
 int lii_rabbit_log_in(lii_rabbit *r, int heartbeat_s);
 int lii_rabbit_succeeded(lii_rabbit *r, amqp_rpc_reply_t reply);
+amqp_table_t lii_rabbit_subscription_arguments(void); /* of each basic.consume */
 void lii_rabbit_connect(lii_rabbit *r, int is_probe);
 void lii_rabbit_connected(lii_rabbit *r); /* looks whether it is, and says so */
 void lii_rabbit_close(lii_rabbit *r);
@@ -199,7 +210,9 @@ void lii_rabbit_check(lii_rabbit *r, int status); /* an error of librabbitmq los
 void lii_rabbit_send(lii_rabbit *r, amqp_channel_t channel, amqp_method_number_t id, void *method);
 void lii_rabbit_reject(lii_rabbit *r, uint64_t tag); /* for the queue's dead-letter exchange */
 void lii_rabbit_drop(lii_rabbit *r, lii_rabbit_message *message);
-void lii_rabbit_drop_all(lii_rabbit *r); /* that wait here */
+void lii_rabbit_drop_all(lii_rabbit *r); /* that wait here, except for the overdue ones */
+void lii_rabbit_add_overdue(lii_rabbit *r, lii_rabbit_message *message);
+lii_rabbit_message *lii_rabbit_take_overdue(lii_rabbit *r); /* there must be one */
 
 /* ---- depth.c */
 void lii_rabbit_depth_begin(lii_rabbit *r);
@@ -210,6 +223,7 @@ void lii_rabbit_backlog(void *self, const li_source_lane *lane, li_source_backlo
 
 /* ---- message.c */
 void lii_rabbit_write(lii_rabbit_message *message, const amqp_basic_properties_t *properties, int is_again);
+uint8_t lii_rabbit_count_redeliveries(const amqp_basic_properties_t *properties); /* of a redelivered message */
 void lii_rabbit_keep_properties(lii_rabbit_message *message, const amqp_basic_properties_t *properties,
                                 amqp_bytes_t encoded);
 void lii_rabbit_name(const li_item *item, char text[LII_RECORD_NAME_SIZE]);

@@ -49,7 +49,7 @@ static void tend_connection(lii_rabbit *r)
     lii_rabbit_depth_request(r);
     lii_rabbit_follow_pause(r);
     lii_rabbit_cancel_surplus(r);
-    if (r->first)
+    if (r->first || r->overdue)
         host->post_event(host->host, LI_SOURCE_READY, NULL, 0);
     host->post_event(host->host, LI_SOURCE_LANES, NULL, lii_broker_now_ms(&r->broker) + wait_ms);
 }
@@ -116,15 +116,26 @@ lii_rabbit_subscription *lii_rabbit_subscription_of(lii_rabbit *r, const lii_rab
     return NULL;
 }
 
+static void give(lii_rabbit *r, lii_rabbit_message *m, li_fetch *fetch)
+{
+    lii_rabbit_subscription *subscription = lii_rabbit_subscription_of(r, m);
+
+    lii_message_give(&m->event, &r->broker, &fetch->items[fetch->n++]);
+    if (subscription)
+        subscription->n_fetched++;
+    r->n_fetched++;
+}
+
 static void fill(lii_rabbit *r, li_fetch *fetch)
 {
     if (r->back_ms <= lii_broker_now_ms(&r->broker) || r->n_out >= r->subscription.prefetch) /* or no more can come */
         r->n_back = 0;
+    while (r->overdue && fetch->n < fetch->max)
+        give(r, lii_rabbit_take_overdue(r), fetch);
+    if (r->overdue) /* the mapping asks for their number in its next turn */
+        r->broker.host->post_event(r->broker.host->host, LI_SOURCE_READY, NULL, 0);
     while (r->n_back == 0 && r->first && fetch->n < fetch->max) {
-        lii_message_give(&r->first->event, &r->broker, &fetch->items[fetch->n++]);
-        if (lii_rabbit_subscription_of(r, r->first))
-            lii_rabbit_subscription_of(r, r->first)->n_fetched++;
-        r->n_fetched++;
+        give(r, r->first, fetch);
         r->unfetched_bytes -= r->first->body_size;
         r->last_kept = NULL;
         r->first = r->first->next;

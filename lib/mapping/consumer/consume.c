@@ -57,6 +57,7 @@ static lii_consumer_settings *settings_new(li_engine *engine, li_record_handler 
     atomic_init(&s->refs, 1);
     s->allocator = lii_engine_allocator(engine);
     s->handler = handler;
+    s->has_dead_letters = null_if_empty(o->dead_letters) || o->on_dead_letter || uses_queue(o);
     snprintf(s->group, sizeof s->group, "%s", o->group ? o->group : "");
     s->options.on_dead_letter = o->on_dead_letter;
     s->options.user = o->user;

@@ -21,6 +21,7 @@ struct lii_consumer_settings {
     lii_consumer_ops ops;       /* of its source */
     li_id id;                   /* of the mapping; the same in each run */
     int has_part;               /* which has opened its source */
+    int has_dead_letters;       /* the program has asked for them. Without, only overdue records become dead letters */
     int has_destination;        /* of its own, which ends with it */
     char group[LII_GROUP_SIZE]; /* for its dead letters; may be empty */
 };
@@ -83,6 +84,7 @@ typedef struct lii_suspects {
     uint64_t since_ms;      /* when the first suspect of this round came */
     uint64_t until_ms;      /* when the round's time is used up */
     uint64_t trusted_ms;    /* until then, redeliveries are put down to our own pause */
+    uint64_t overdue_ms;    /* when the last overdue record was handed out or came back; 0: never */
     uint32_t n_succeeded;   /* alone, in this round */
     int awaits_marks;
     int is_counted;  /* in lii_mappings.n_consuming */
@@ -216,6 +218,7 @@ void lii_consumer_take_results(lii_poller *poller, uint64_t now_ms);
 /* Acknowledges the finished records of running batches, if that is due. Returns when it is next due. */
 uint64_t lii_consumer_acknowledge_early(lii_consumer *consumer, uint64_t now_ms);
 void lii_task_condemn(lii_consumer *consumer, lii_task *task, uint64_t now_ms); /* it has crashed the process */
+void lii_task_make_overdue(const lii_consumer *consumer, lii_task *task);       /* before the plan gets it */
 void lii_task_count_letter(lii_consumer *consumer, const lii_task *task);
 void lii_task_keep_letter(lii_consumer *consumer, lii_task *task, const char *error, uint64_t now_ms);
 void lii_consumer_describe(lii_partition *partition, lii_held *held);

@@ -156,6 +156,8 @@ void lii_consumer_begin_turn(lii_consumer *c, uint64_t now_ms)
     lii_consumer_extend(c, now_ms);
     p->plan.average_ns = c->average_ns;
     p->plan.parallel = parallel_of(c);
+    if (c->settings->ops.count_overdue)
+        p->plan.n_overdue = c->settings->ops.count_overdue(lii_consumer_source(c));
     p->plan.n_calls = allowed_calls(c, now_ms);
     p->plan.n_startable = room_for_tasks(c, now_ms);
 }

@@ -39,8 +39,7 @@ static li_status open_tasks(lii_poller *p, li_error *err)
     p->options.frees_by_fetch = p->options.settles_each && !m->is_local;
     p->options.least_running = LII_PARALLEL_MOST;
     p->options.max_attempts = o->attempts;
-    p->options.has_dead_letters = o->on_dead_letter || m->options.on_failure ||
-                                  (o->flags & LI_CONSUME_QUEUE_DEAD_LETTERS);
+    p->options.has_dead_letters = c->settings->has_dead_letters;
     p->options.ahead_bytes = o->memory_bytes < SIZE_MAX ? (size_t)o->memory_bytes : SIZE_MAX;
     return lii_pacer_attach(m->engine, m->name, &p->mapping->pacer, err);
 }
@@ -73,6 +72,8 @@ static void init_task(const lii_poller *p, lii_fetched *f, size_t i)
     if (p->consumer->settings->ops.recall)
         task->past = p->consumer->settings->ops.recall(record->item);
     task->plan.attempts = task->past.attempts;
+    if (task->past.is_overdue)
+        lii_task_make_overdue(p->consumer, task);
     record->plan.task = &task->plan;
     record->plan.size += sizeof *task + sizeof *record + sizeof *record->item;
     if (p->options.is_queue)

@@ -1,9 +1,11 @@
 /* redrive.c - LI_CONSUME_QUEUE_DEAD_LETTERS: leaves a message without attempts to its queue. dispatch.c passes each task
  * through it.
  *
- * RabbitMQ moves a rejected message. A redrive policy moves one only when its receives are used up, so the consumer
+ * A redrive policy moves a message only when its receives are used up, so the consumer
  * remembers it, and returns it each time without running it. The rest of its FIFO group runs meanwhile, and is never
- * returned with it, which would use up their receives too. */
+ * returned with it, which would use up their receives too.
+ *
+ * On RabbitMQ, the flag makes ordinary dead letters in the queue NAME-dead, because a rejection is no confirmed copy. */
 #include "base/sha256.h"
 #include "mapping/consumer/consumer.h"
 
@@ -68,10 +70,6 @@ static const char *hand_over(lii_consumer *c, const lii_task *task)
 {
     spent_message *m;
 
-    if (c->settings->ops.drops_to_dead_letters) {
-        settle(task, LI_SETTLE_DROP);
-        return NULL;
-    }
     if (!c->settings->ops.max_receives || c->settings->ops.max_receives(lii_consumer_source(c)) == 0)
         return "the queue has no redrive policy; give it one, or replace queue_dead_letters with dead_letters";
     if (task->is_unmoved && task->plan.n_unsent < UNMOVED_WAITS)
@@ -134,7 +132,7 @@ int lii_redrive_take(lii_consumer *c, lii_task *task, uint64_t now_ms)
 {
     const char *error;
 
-    if (!(c->settings->options.flags & LI_CONSUME_QUEUE_DEAD_LETTERS))
+    if (!(c->settings->options.flags & LI_CONSUME_QUEUE_DEAD_LETTERS) || c->settings->has_destination)
         return 0;
     if (task->plan.with)
         return c->redrive && separate_spent(c, &task->plan);

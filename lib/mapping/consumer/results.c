@@ -69,11 +69,19 @@ static void finish_task(lii_poller *p, lii_task *task, tally *t)
     lii_plan_task_finished(&p->plan, &task->plan, task->result.duration_ns);
 }
 
+/* The program has not named the queue NAME-dead, so the log does. */
+static const char *describe_letter(const lii_consumer *c, const lii_task *task)
+{
+    if (!task->plan.is_overdue || c->settings->options.on_dead_letter)
+        return "is a dead letter";
+    return "is a dead letter, in dead_letters or else in the queue whose name has the suffix -dead";
+}
+
 void lii_task_count_letter(lii_consumer *c, const lii_task *task)
 {
     lii_poller *p = c->poller;
 
-    report(c, LII_INCIDENT_DEAD_LETTER, task, "is a dead letter", task->error);
+    report(c, LII_INCIDENT_DEAD_LETTER, task, describe_letter(c, task), task->error);
     lii_poller_count(p, "OnFailureDestinationDeliveredEventCount", 1);
     lii_explore_note_dead_letters(p->engine, 1);
     p->failures.n_given_up++;
@@ -171,6 +179,17 @@ void lii_task_condemn(lii_consumer *c, lii_task *task, uint64_t now_ms)
     lii_log(lii_mapping_logger(p->mapping), LI_LOG_WARN, "%s: mapping %s: record %.*s of %s will not run again%s: %s",
             p->mapping->name, p->mapping->info.uuid, LII_TEXT(name), lii_partition_of(task->plan.partition)->id, advice,
             error);
+}
+
+void lii_task_make_overdue(const lii_consumer *c, lii_task *task)
+{
+    char error[120];
+
+    snprintf(error, sizeof error, "it has been delivered %d times, and its queue's delivery limit would soon delete it",
+             task->past.interruptions + 1);
+    task->error = lii_copy_text(c->poller->allocator, error, strlen(error));
+    task->failed_ms = lii_engine_steady_ms(c->poller->engine);
+    task->plan.is_overdue = 1;
 }
 
 static void take_snooze(lii_consumer *c, lii_task *task, tally *t)

@@ -23,9 +23,9 @@ enum {
     ALONE_MOST_MS = 3600000,
     REST_MS = 60000,  /* between two rounds */
     TRUST_MS = 60000, /* after a pause */
+    MOVE_MS = 10000,  /* how long calls wait for the dead letters of overdue records */
     CRASHES_TO_CONDEMN = 2,
-    SUCCESSES_TO_QUIET = 3,
-    DELIVERIES_TO_WARN = 3
+    SUCCESSES_TO_QUIET = 3
 };
 
 static int stores_marks(const lii_consumer *c)
@@ -155,18 +155,6 @@ static void extend_round(lii_consumer *c, const lii_task *task, uint64_t now_ms)
         s->until_ms = s->since_ms + round_ms;
 }
 
-static void warn_of_limit(const lii_consumer *c, const lii_task *task)
-{
-    char text[LII_RECORD_NAME_SIZE];
-    li_slice name = lii_task_name(c, task, text);
-
-    if (c->poller->options.is_queue && task->past.interruptions + 1 >= DELIVERIES_TO_WARN)
-        lii_incident_report(
-            c->poller->mapping, LII_INCIDENT_WARNING, 1,
-            ": record %.*s of %s has been delivered %d times. Restarts count toward the queue's delivery limit, at which the broker removes it; make sure that the queue has a dead-letter exchange or a redrive policy",
-            LII_TEXT(name), lii_partition_of(task->plan.partition)->id, task->past.interruptions + 1);
-}
-
 /* The messages that a pause returns come back as redeliveries. A pause before the first message, or during a round,
  * must not hide those of a crash. */
 void lii_suspects_note_pause(lii_consumer *c, uint64_t now_ms)
@@ -192,8 +180,6 @@ static int examine(lii_consumer *c, lii_task *task, uint64_t now_ms)
 {
     if (task->past.interruptions == 0 || is_winding_down(c))
         return task->past.crashes > 0;
-    if (!task->is_isolated)
-        warn_of_limit(c, task);
     if (now_ms < c->suspects.trusted_ms) {
         task->past.interruptions = 0;
         return 0;
@@ -271,11 +257,22 @@ static int hold_single(lii_consumer *c, lii_task *task, uint64_t now_ms)
     return 1;
 }
 
+/* A crash would use up a delivery of the overdue records, so no call starts while they move. The next ones may be on
+ * their way from the broker. */
+static int awaits_overdue(const lii_consumer *c, uint64_t now_ms)
+{
+    uint64_t since_ms = c->suspects.overdue_ms;
+
+    return since_ms != 0 && now_ms < since_ms + (c->n_letters > 0 ? MOVE_MS : GATHER_MS);
+}
+
 int lii_suspects_hold(lii_consumer *c, lii_task *task, uint64_t now_ms)
 {
     lii_suspects *s = &c->suspects;
-    int is_quiet = !s->alone && !s->awaits_marks && lii_suspects_count(s) == 0;
+    int is_quiet = !s->alone && !s->awaits_marks && lii_suspects_count(s) == 0 && !awaits_overdue(c, now_ms);
 
+    if (task->plan.is_overdue && task->plan.n_unsent == 0)
+        s->overdue_ms = now_ms;
     if (task->plan.is_spent)
         return 0;
     if (task->plan.with ? hold_batch(c, &task->plan, now_ms) : hold_single(c, task, now_ms))
@@ -288,6 +285,8 @@ int lii_suspects_hold(lii_consumer *c, lii_task *task, uint64_t now_ms)
 
 void lii_suspects_note_return(lii_consumer *c, lii_task *task, int has_run)
 {
+    if (task->plan.is_overdue && task->plan.n_unsent == 0)
+        c->suspects.overdue_ms = lii_engine_steady_ms(c->poller->engine);
     if (has_run) {
         task->past.interruptions = 0;
         task->past.crashes = 0;
@@ -441,7 +440,7 @@ lii_task_list lii_suspects_release(lii_consumer *c, uint64_t now_ms)
     lii_suspects *s = &c->suspects;
     lii_task_list started = { 0 };
 
-    if (s->is_yielding)
+    if (s->is_yielding || awaits_overdue(c, now_ms))
         return started;
     if (now_ms >= s->until_ms)
         end_round(c, now_ms);

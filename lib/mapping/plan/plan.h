@@ -73,6 +73,7 @@ struct lii_plan_task {
     uint16_t batch_most;   /* the caller may set it while it is out: a smaller size for its batches; 0: none */
     uint16_t chain;        /* in a batch, it is the same for all tasks of a key */
     uint8_t is_spent;      /* it has no attempts left, so running it means sending its dead letter */
+    uint8_t is_overdue;    /* the caller may set it before it is added: it is spent at once, and waits for nothing */
     uint8_t has_failed;    /* in this process, even if that did not count as an attempt */
     uint8_t is_retried;    /* it has failed or snoozed */
     uint8_t is_ready;      /* it is in that heap */
@@ -233,6 +234,7 @@ typedef struct lii_plan {
     int32_t is_paused;    /* set by the caller: it does not, but still sends its dead letters */
     uint32_t n_calls;     /* set by the caller: how many more calls may run, besides dead letters */
     int32_t trial;        /* set by the caller: LII_TRIAL_* */
+    size_t n_overdue;     /* set by the caller: the source has so many overdue records for the next fetches */
     size_t held_most;     /* set by the caller: the tasks that a partition may have */
     int32_t is_hurried;   /* set by the caller: no task waits for its batch to fill */
     size_t n_offered;     /* the tasks that could join a batch, as of each partition's last turn */

@@ -110,6 +110,8 @@ static int admit(const lii_plan *p, lii_plan_task *t, uint64_t now_ms, lii_actio
     lii_plan_task **first = t->key ? find_key(p, t) : NULL;
     lii_plan_key *key;
 
+    if (t->is_overdue) /* it has been ready since it was added */
+        return 1;
     if (!first || !*first) {
         if (first) {
             *first = t;
@@ -150,6 +152,8 @@ static void pass_key_on(const lii_plan *p, const lii_plan_task *t)
 
 /* ---- the tasks of a partition */
 
+static void add_overdue(const lii_plan *p, lii_plan_task *t);
+
 /* plan.c counts the bytes of records that stay until a checkpoint. */
 void lii_keyed_add(lii_plan *p, lii_plan_partition *partition, lii_plan_record *record, uint64_t now_ms)
 {
@@ -181,6 +185,8 @@ void lii_keyed_add(lii_plan *p, lii_plan_partition *partition, lii_plan_record *
         partition->bytes += record->size;
         p->bytes += record->size;
     }
+    if (t->is_overdue)
+        add_overdue(p, t);
 }
 
 static void forget_failure(lii_plan_tasks *all, const lii_plan_task *t)
@@ -202,6 +208,8 @@ static void remove_task(lii_plan *p, const lii_plan_task *t)
 
     *from_earlier = t->later;
     *from_later = t->earlier;
+    if (all->unseen == t)
+        all->unseen = t->later;
     all->n--;
     if (t->is_retried)
         all->n_retried--;
@@ -285,6 +293,14 @@ static void note_retry(const lii_plan *p, lii_plan_task *t)
         t->partition->ready_ms = 0; /* the message may have filled its source's prefetch */
 }
 
+static void add_overdue(const lii_plan *p, lii_plan_task *t)
+{
+    t->key = NULL;
+    count_attempt(p, t, LII_FAILURE_FINAL);
+    note_retry(p, t);
+    make_ready(t);
+}
+
 void lii_plan_task_snoozed(lii_plan *p, lii_plan_task *t, uint64_t wait_ms, uint64_t now_ms)
 {
     end_run(p, t);
@@ -317,7 +333,9 @@ void lii_plan_task_failed(lii_plan *p, lii_plan_task *t, lii_plan_failure failur
 
 int lii_plan_task_is_stuck(const lii_plan *p, const lii_plan_task *t)
 {
-    return t->is_spent && (t->n_unsent > 0 || !p->options.has_dead_letters);
+    int has_destination = p->options.has_dead_letters || t->is_overdue;
+
+    return t->is_spent && (t->n_unsent > 0 || !has_destination);
 }
 
 /* Leaves a key only its first task, and unless is_all the others in the same call. */
@@ -506,11 +524,34 @@ static int has_enough_work(const lii_plan *p, const lii_plan_partition *partitio
     return holds_much && has_share && p->n_running > p->parallel && partition->tasks.n_retried == 0;
 }
 
+/* Each end of the process brings an overdue record closer to its deletion. So it is fetched and handed out even when the
+ * calls have no room. It is fetched singly, because a larger fetch would raise its source's prefetch. */
+static int next_overdue(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
+{
+    lii_plan_task *t = partition->tasks.ready;
+
+    if (t && t->is_overdue && is_new_dead_letter(t)) {
+        lii_keyed_set_out(lii_keyed_pop(&partition->tasks), now_ms);
+        t->next = NULL;
+        t->is_leading = 1;
+        p->n_running++;
+        a->tasks = t;
+        return lii_action_set(a, LII_ACTION_RUN, partition, 1);
+    }
+    if (p->n_overdue == 0 || lii_plan_is_over_budget(p, partition))
+        return 0;
+    p->n_overdue--;
+    a->wanted = 1;
+    return lii_action_set(a, LII_ACTION_FETCH, partition, 1);
+}
+
 int lii_keyed_next(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
 {
     lii_plan_tasks *all = &partition->tasks;
     lii_plan_task *last = NULL;
 
+    if (next_overdue(p, partition, now_ms, a))
+        return 1;
     if (lii_plan_gathers(p))
         return next_for_batches(p, partition, now_ms, a);
     if (!has_room(p, partition))

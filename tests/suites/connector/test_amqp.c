@@ -941,47 +941,6 @@ START_TEST(test_the_prefetch_of_a_consumer_grows_only_with_its_held_messages)
 }
 END_TEST
 
-static size_t write_stream_offset(char *out, size_t size, int index)
-{
-    amqp_table_entry_t offset = { amqp_cstring_bytes("x-stream-offset"), { AMQP_FIELD_KIND_I64, { .i64 = index } } };
-    amqp_basic_properties_t p = { ._flags = AMQP_BASIC_HEADERS_FLAG, .headers = { 1, &offset } };
-
-    return (size_t)amqp_encode_properties(AMQP_BASIC_CLASS, &p, (amqp_bytes_t){ size, out });
-}
-
-/* The cases are an ordinary queue, a stream, and a stream that refuses queue.declare. */
-START_TEST(test_only_a_stream_keeps_its_subscription_and_gets_a_warning)
-{
-    enum { PREFETCH = 6 };
-    int is_stream = _i > 0;
-    const lii_rabbit *r;
-
-    rabbit_start(&alone.rabbit, PREFETCH);
-    pthread_mutex_lock(&alone.rabbit.lock);
-    alone.rabbit.write_properties = write_stream_offset;
-    alone.rabbit.is_stream = is_stream;
-    alone.rabbit.refuses_depth = _i == 2;
-    pthread_mutex_unlock(&alone.rabbit.lock);
-    heard_new(&alone.h);
-    alone.h.host.is_consumer = 1;
-    alone.source = source_at(alone.rabbit.port);
-    ck_assert_int_eq(alone.source->ops->open(alone.source->self, &alone.h.host, NULL), LI_OK);
-    for (int i = 0; i < PREFETCH; i++) {
-        fetch_one(&alone.fetch, alone.items);
-        alone.source->ops->release(alone.source->self, &alone.fetch);
-    }
-    r = alone.source->self;
-    WAIT_WHILE(r->depth.n < 0 && !r->depth.is_refused) {
-        poll(NULL, 0, 1);
-        ck_assert_int_eq(alone.source->ops->fetch(alone.source->self, NULL, 0, &alone.fetch), LI_OK);
-    }
-    ck_assert_int_eq(alone.source->ops->fetch(alone.source->self, NULL, 0, &alone.fetch), LI_OK);
-    close_alone();
-    ck_assert_int_eq(alone.rabbit.n_subscriptions == 1, is_stream);
-    ck_assert_int_eq(strstr(alone.h.text, "a stream, whose position is not stored") != NULL, is_stream);
-}
-END_TEST
-
 START_TEST(test_the_prefetch_follows_the_handlers_rate_and_the_size_of_messages)
 {
     li_fetch fetch = { .max = 1, .wanted = 1000 };
@@ -1072,7 +1031,7 @@ END_TEST
 
 static li_consume_options consumer_options;
 
-static const lii_consumer_ops *open_consumer(size_t (*write_properties)(char *, size_t, int), int is_stream)
+static const lii_consumer_ops *open_consumer(size_t (*write_properties)(char *, size_t, int))
 {
     static li_part_consumer c;
     static char where[40];
@@ -1080,7 +1039,6 @@ static const lii_consumer_ops *open_consumer(size_t (*write_properties)(char *, 
     rabbit_start(&alone.rabbit, 20);
     pthread_mutex_lock(&alone.rabbit.lock);
     alone.rabbit.write_properties = write_properties;
-    alone.rabbit.is_stream = is_stream;
     alone.rabbit.messages[1].is_again = alone.rabbit.messages[2].is_again = 1;
     pthread_mutex_unlock(&alone.rabbit.lock);
     snprintf(where, sizeof where, "amqp://127.0.0.1:%d", alone.rabbit.port);
@@ -1115,10 +1073,9 @@ static int read_counter(const int *counter)
     return n;
 }
 
-START_TEST(test_a_pause_returns_messages_once_but_keeps_those_of_a_stream)
+START_TEST(test_a_pause_returns_messages_once)
 {
-    int is_stream = _i;
-    const lii_consumer_ops *ops = open_consumer(is_stream ? write_stream_offset : NULL, is_stream);
+    const lii_consumer_ops *ops = open_consumer(NULL);
     li_fetch running;
     li_item item;
 
@@ -1126,7 +1083,7 @@ START_TEST(test_a_pause_returns_messages_once_but_keeps_those_of_a_stream)
     fetch_one(&alone.fetch, alone.items);
     ops->set_paused(alone.source->self, 1);
     finish_fetch(&alone.fetch, LI_SETTLE_RETRY);
-    WAIT_UNTIL(read_counter(&alone.rabbit.n_out) == (is_stream ? 6 : 1));
+    WAIT_UNTIL(read_counter(&alone.rabbit.n_out) == 1);
     finish_fetch(&running, LI_SETTLE_DONE);
     WAIT_UNTIL(ops->has_settled(alone.source->self));
     ck_assert_int_eq(read_counter(&alone.rabbit.n_acks), 1);
@@ -1136,14 +1093,14 @@ START_TEST(test_a_pause_returns_messages_once_but_keeps_those_of_a_stream)
         finish_fetch(&alone.fetch, LI_SETTLE_DONE);
     }
     close_alone();
-    ck_assert_int_eq(alone.rabbit.n_returned, is_stream ? 0 : 5);
+    ck_assert_int_eq(alone.rabbit.n_returned, 5);
     ck_assert_int_eq(alone.rabbit.n_wrong, 0);
 }
 END_TEST
 
 START_TEST(test_a_pause_with_nothing_to_return_wakes_the_queue_for_a_standby)
 {
-    const lii_consumer_ops *ops = open_consumer(NULL, 0);
+    const lii_consumer_ops *ops = open_consumer(NULL);
     int n_before;
 
     for (int i = 0; i < 20; i++) {
@@ -1161,7 +1118,7 @@ END_TEST
 
 START_TEST(test_a_limit_returns_the_extra_prefetch)
 {
-    const lii_consumer_ops *ops = open_consumer(NULL, 0);
+    const lii_consumer_ops *ops = open_consumer(NULL);
     const lii_rabbit *r = alone.source->self;
 
     fetch_one(&alone.fetch, alone.items);
@@ -1190,11 +1147,14 @@ START_TEST(test_a_message_has_a_lasting_name_and_only_its_own_deliveries)
 {
     static const char *const names[] = { "sha256:5feceb66ffc8 (size 1)", "sha256:6b86b273ff34 (size 1)", "\"a\\n\"" };
     static const int n_deliveries[] = { 0, 255, 1 };
-    const lii_consumer_ops *ops = open_consumer(write_delivery_count, 0);
+    const lii_consumer_ops *ops = open_consumer(write_delivery_count);
     char name[LII_RECORD_NAME_SIZE];
 
-    for (int i = 0; i < 3; i++) {
-        ops->name(fetch_one(&alone.fetch, alone.items), name);
+    for (int n = 0; n < 3; n++) {
+        int i = *(const char *)fetch_one(&alone.fetch, alone.items)->data - '0'; /* an overdue one goes first */
+
+        ck_assert_int_lt(i, 3);
+        ops->name(alone.items, name);
         ck_assert_str_eq(name, names[i]);
         ck_assert_int_eq(ops->recall(alone.items).interruptions, n_deliveries[i]);
         finish_fetch(&alone.fetch, LI_SETTLE_DONE);
@@ -1203,33 +1163,94 @@ START_TEST(test_a_message_has_a_lasting_name_and_only_its_own_deliveries)
 }
 END_TEST
 
-static int32_t refuse_first(li_invocation *invocation, const li_batch_record *record, void *n_calls)
+/* The messages 4 and 5 are at their 15th delivery, and the others at their 14th. */
+static size_t write_high_count(char *out, size_t size, int index)
 {
-    atomic_fetch_add((atomic_int *)n_calls, 1);
-    return record->value.ptr[0] == '0' ? li_batch_fail(invocation, record, "as told") : LI_DONE;
+    amqp_table_entry_t count = { amqp_cstring_bytes("x-delivery-count"),
+                                 { AMQP_FIELD_KIND_I64, { .i64 = index == 4 || index == 5 ? 14 : 13 } } };
+    amqp_basic_properties_t p = { ._flags = AMQP_BASIC_HEADERS_FLAG, .headers = { 1, &count } };
+
+    return (size_t)amqp_encode_properties(AMQP_BASIC_CLASS, &p, (amqp_bytes_t){ size, out });
 }
 
-START_TEST(test_a_spent_message_is_rejected_for_its_dead_letter_exchange)
+static atomic_int n_handled, n_letters, refuses_letters;
+
+static int32_t handle_after_letters(li_invocation *invocation, const li_batch_record *record, void *user)
 {
-    atomic_int n_calls = 0;
-    li_consume_options o = {
-        .size = sizeof o, .user = &n_calls, .attempts = 1, .flags = LI_CONSUME_QUEUE_DEAD_LETTERS
-    };
+    (void)invocation;
+    (void)user;
+    ck_assert(record->value.ptr[0] != '4' && record->value.ptr[0] != '5');
+    ck_assert_int_ge(atomic_load(&n_letters), 2);
+    atomic_fetch_add(&n_handled, 1);
+    return LI_DONE;
+}
+
+static li_status take_overdue(void *user, const li_batch_record *record, const char *error)
+{
+    (void)user;
+    (void)record;
+    check_contains(error, "delivered 15 times");
+    atomic_fetch_add(&n_letters, 1);
+    return atomic_load(&refuses_letters) ? LI_E_FULL : LI_OK;
+}
+
+/* 1: in batches. 2: in order. 3: the dead letters are refused. */
+START_TEST(test_a_message_moves_at_its_15th_delivery_before_any_other_runs)
+{
+    enum { N = 8 };
+    li_consume_options o = { .size = sizeof o, .on_dead_letter = take_overdue, .prefetch = N };
+    li_error err = LI_ERROR_INIT;
     li_engine *engine;
     char where[40];
 
-    rabbit_start(&alone.rabbit, 10);
+    o.batch_size = _i == 1 ? 3 : 0;
+    o.flags = _i == 2 ? LI_CONSUME_IN_ORDER : 0;
+    atomic_store(&refuses_letters, _i == 3);
+    rabbit_start(&alone.rabbit, N);
+    pthread_mutex_lock(&alone.rabbit.lock);
+    alone.rabbit.write_properties = write_high_count;
+    for (int i = 0; i < N; i++)
+        alone.rabbit.messages[i].is_again = 1;
+    pthread_mutex_unlock(&alone.rabbit.lock);
     snprintf(where, sizeof where, "amqp://127.0.0.1:%d", alone.rabbit.port);
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_engine_start(engine, 1, NULL), LI_OK);
-    ck_assert_int_eq(li_consume(engine, li_part_amqp(), where, "orders", refuse_first, &o, NULL, NULL), LI_OK);
-    WAIT_UNTIL(atomic_load(&n_calls) == 10);
+    ck_assert_int_eq(li_consume(engine, li_part_amqp(), where, "orders", handle_after_letters, &o, NULL, NULL), LI_OK);
+    WAIT_UNTIL(atomic_load(&n_handled) == N - 2);
+    if (_i == 3) {
+        WAIT_UNTIL(li_engine_check_backends(engine, &err) != LI_OK);
+        check_contains(err.text, "no dead-letter destination takes");
+    }
     ck_assert_int_eq(li_engine_stop(engine, 10000, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
     rabbit_stop(&alone.rabbit);
-    for (int i = 0; i < 10; i++)
-        ck_assert_int_eq(alone.rabbit.messages[i].n_rejected, i == 0);
-    ck_assert_int_eq(alone.rabbit.n_returned + alone.rabbit.n_wrong, 0);
+    for (int i = 0; i < N; i++) {
+        ck_assert_int_eq(alone.rabbit.messages[i].is_acked, _i != 3 || (i != 4 && i != 5));
+        ck_assert_int_eq(alone.rabbit.messages[i].n_rejected, 0);
+    }
+}
+END_TEST
+
+START_TEST(test_a_stream_is_refused_and_fails_the_health_check)
+{
+    li_error err = LI_ERROR_INIT;
+    li_engine *engine;
+    char where[40];
+
+    rabbit_start(&alone.rabbit, 3);
+    pthread_mutex_lock(&alone.rabbit.lock);
+    alone.rabbit.is_stream = 1;
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    snprintf(where, sizeof where, "amqp://127.0.0.1:%d", alone.rabbit.port);
+    ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_start(engine, 1, NULL), LI_OK);
+    ck_assert_int_eq(li_consume(engine, li_part_amqp(), where, "orders", handle_after_letters, NULL, NULL, NULL),
+                     LI_OK);
+    WAIT_UNTIL(li_engine_check_backends(engine, &err) != LI_OK && strstr(err.text, "is a RabbitMQ stream"));
+    ck_assert_int_eq(li_engine_stop(engine, 10000, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+    rabbit_stop(&alone.rabbit);
+    ck_assert_int_eq(alone.rabbit.most_out, 0);
 }
 END_TEST
 
@@ -1262,7 +1283,7 @@ START_TEST(test_an_explicit_prefetch_is_exact_and_ends_the_wait_of_a_batch)
     li_item item;
 
     consumer_options.prefetch = 2;
-    ops = open_consumer(NULL, 0);
+    ops = open_consumer(NULL);
     fetch_one(&first, &item);
     ck_assert(!ops->is_full(alone.source->self));
     fetch_one(&alone.fetch, alone.items);
@@ -1282,7 +1303,7 @@ START_TEST(test_in_order_keeps_the_order_through_a_pause)
     li_item item;
 
     consumer_options.flags = LI_CONSUME_IN_ORDER;
-    ops = open_consumer(NULL, 0);
+    ops = open_consumer(NULL);
     fetch_one(&running, &item);
     fetch_one(&alone.fetch, alone.items);
     ops->set_paused(alone.source->self, 1);
@@ -1319,26 +1340,6 @@ START_TEST(test_the_prefetch_covers_the_batches_unless_they_are_too_large)
     ck_assert(lii_rabbit_shrink_prefetch(&r));
     ck_assert_uint_lt(lii_rabbit_consumer_prefetch(&r, &fetch), 70);
     ck_assert(!lii_rabbit_shrink_prefetch(&r));
-}
-END_TEST
-
-START_TEST(test_a_quorum_queue_without_a_dead_letter_exchange_gets_one_warning)
-{
-    static const char *const arguments[] = { "{\"x-queue-type\": \"quorum\"}",
-                                             "{\"x-queue-type\": \"quorum\", \"x-dead-letter-exchange\": \"\"}",
-                                             "{\"x-queue-type\": \"classic\"}", NULL };
-
-    consumer_options.flags = LI_CONSUME_DECLARE;
-    consumer_options.queue_arguments = arguments[_i];
-    open_consumer(NULL, 0);
-    for (int n_connections = 0; n_connections < 2; n_connections++) {
-        alone.h.text[0] = 0;
-        fetch_one(&alone.fetch, alone.items);
-        finish_fetch(&alone.fetch, LI_SETTLE_DONE);
-        ck_assert_int_eq(strstr(alone.h.text, "without x-dead-letter-exchange") != NULL, _i == 0 && n_connections == 0);
-        lii_rabbit_close(alone.source->self);
-    }
-    close_alone();
 }
 END_TEST
 
@@ -1429,17 +1430,16 @@ Suite *suite_amqp(void)
     tcase_add_loop_test(t, test_a_silent_broker_and_its_return_are_noticed_without_a_fetch, 0, 2);
     tcase_add_test(t, test_a_response_that_is_read_late_is_not_silence);
     tcase_add_loop_test(t, test_esm_301_heartbeats_go_on_while_the_mapping_has_no_turn, 0, 2);
-    tcase_add_loop_test(t, test_only_a_stream_keeps_its_subscription_and_gets_a_warning, 0, 3);
-    tcase_add_loop_test(t, test_a_pause_returns_messages_once_but_keeps_those_of_a_stream, 0, 2);
+    tcase_add_test(t, test_a_stream_is_refused_and_fails_the_health_check);
+    tcase_add_test(t, test_a_pause_returns_messages_once);
     tcase_add_test(t, test_the_first_subscription_covers_an_explicit_parallel);
     tcase_add_test(t, test_a_pause_with_nothing_to_return_wakes_the_queue_for_a_standby);
     tcase_add_test(t, test_a_limit_returns_the_extra_prefetch);
     tcase_add_test(t, test_a_message_has_a_lasting_name_and_only_its_own_deliveries);
-    tcase_add_test(t, test_a_spent_message_is_rejected_for_its_dead_letter_exchange);
+    tcase_add_loop_test(t, test_a_message_moves_at_its_15th_delivery_before_any_other_runs, 0, 4);
     tcase_add_test(t, test_an_explicit_prefetch_is_exact_and_ends_the_wait_of_a_batch);
     tcase_add_test(t, test_in_order_keeps_the_order_through_a_pause);
     tcase_add_test(t, test_the_prefetch_covers_the_batches_unless_they_are_too_large);
-    tcase_add_loop_test(t, test_a_quorum_queue_without_a_dead_letter_exchange_gets_one_warning, 0, 4);
     tcase_add_test(t, test_wrong_declarations_are_refused);
     suite_add_tcase(s, t);
     return s;

@@ -392,7 +392,6 @@ START_TEST(test_a_queue_names_the_culprit_and_saves_its_neighbors)
         kill_process();
     }
     check_contains(last_log, "record 21 of model runs alone");
-    check_contains(last_log, "has been delivered 20 times");
     for (int i = 0; i < N; i++)
         ck_assert(i == CULPRIT || stored[i].past.interruptions < 15);
     ck_assert_int_eq(records[CULPRIT].n_dead, 0);
