@@ -55,8 +55,13 @@ LI_API int32_t li_batch_each(li_invocation *invocation, li_record_handler handle
  *         its first read; LI_E_NOMEM. Threads: those of the handler. */
 LI_API li_status li_batch_read(li_invocation *invocation, size_t *n, li_error *err);
 
-/* Get a record by its index, or NULL if the batch has no such record. Threads: those of the handler. */
+/* Get a record by its index, or NULL if the batch has no such record. The record then counts as read, which
+ * li_batch_respond takes for handled. Threads: those of the handler; several at once after li_batch_read. */
 LI_API const li_batch_record *li_batch_get(li_invocation *invocation, size_t index);
+
+/* Get a record as li_batch_get does, but leave it unread. Use it to look at records before you handle them.
+ * Threads: as for li_batch_get. */
+LI_API const li_batch_record *li_batch_peek(li_invocation *invocation, size_t index);
 
 /* Get the next record to handle, or NULL at the end. A failure holds back the later records of its partition, shard or
  * FIFO group, which are skipped and count as failed. If the mapping takes no partial batch responses, a failure holds
@@ -75,7 +80,9 @@ LI_API const li_batch_record *li_batch_next(li_invocation *invocation);
 LI_API int32_t li_batch_fail(li_invocation *invocation, const li_batch_record *record, const char *message);
 
 /* Respond with a partial batch response. It names the failed records, and those that a loop of li_batch_next has not got.
- * If the mapping takes no such response, they fail the invocation. In poll mode, this takes the place of li_respond.
+ * Without such a loop, it names the unread records if any record has failed. If the mapping takes no such response, they
+ * fail the invocation. In a consumer, unread records run again and use no attempt. In poll mode, this takes the place of
+ * li_respond.
  * Returns: LI_DONE or LI_FAILED, for the function's handler to return. Threads: those of the handler. */
 LI_API int32_t li_batch_respond(li_invocation *invocation);
 

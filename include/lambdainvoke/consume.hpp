@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -136,12 +137,114 @@ class record
 };
 
 /* The records of one call, in the order of their partitions. A copy is valid as long as they are. Only one thread at a
- * time may call next and fail. */
+ * time may call next and fail.
+ *
+ * A record counts as read when an iterator, an index or next has given it out. Once a record has failed, the unread ones
+ * run again, so a handler may return at its first failure. */
 class batch
 {
   public:
     using value_type = record;
-    using const_iterator = std::vector<record>::const_iterator;
+
+    class const_iterator
+    {
+      public:
+        using iterator_category = std::random_access_iterator_tag;
+        using value_type = record;
+        using difference_type = std::ptrdiff_t;
+        using pointer = const record *;
+        using reference = const record &;
+
+        const_iterator() noexcept = default;
+        reference operator*() const noexcept
+        {
+            li_batch_get(invocation_, at_->index());
+            return *at_;
+        }
+        pointer operator->() const noexcept
+        {
+            return &**this;
+        }
+        reference operator[](difference_type n) const noexcept
+        {
+            return *(*this + n);
+        }
+        const_iterator &operator+=(difference_type n) noexcept
+        {
+            at_ += n;
+            return *this;
+        }
+        const_iterator &operator-=(difference_type n) noexcept
+        {
+            return *this += -n;
+        }
+        const_iterator &operator++() noexcept
+        {
+            return *this += 1;
+        }
+        const_iterator &operator--() noexcept
+        {
+            return *this -= 1;
+        }
+        const_iterator operator++(int) noexcept
+        {
+            return { invocation_, at_++ };
+        }
+        const_iterator operator--(int) noexcept
+        {
+            return { invocation_, at_-- };
+        }
+        friend const_iterator operator+(const_iterator it, difference_type n) noexcept
+        {
+            return it += n;
+        }
+        friend const_iterator operator+(difference_type n, const_iterator it) noexcept
+        {
+            return it += n;
+        }
+        friend const_iterator operator-(const_iterator it, difference_type n) noexcept
+        {
+            return it -= n;
+        }
+        friend difference_type operator-(const_iterator a, const_iterator b) noexcept
+        {
+            return a.at_ - b.at_;
+        }
+        friend bool operator==(const_iterator a, const_iterator b) noexcept
+        {
+            return a.at_ == b.at_;
+        }
+        friend bool operator!=(const_iterator a, const_iterator b) noexcept
+        {
+            return a.at_ != b.at_;
+        }
+        friend bool operator<(const_iterator a, const_iterator b) noexcept
+        {
+            return a.at_ < b.at_;
+        }
+        friend bool operator<=(const_iterator a, const_iterator b) noexcept
+        {
+            return a.at_ <= b.at_;
+        }
+        friend bool operator>(const_iterator a, const_iterator b) noexcept
+        {
+            return a.at_ > b.at_;
+        }
+        friend bool operator>=(const_iterator a, const_iterator b) noexcept
+        {
+            return a.at_ >= b.at_;
+        }
+
+      private:
+        friend class batch;
+
+        const_iterator(li_invocation *invocation, const record *at) noexcept : invocation_(invocation), at_(at)
+        {
+        }
+
+        li_invocation *invocation_ = nullptr;
+        const record *at_ = nullptr;
+    };
 
     explicit batch(li_invocation *invocation) : invocation_(invocation)
     {
@@ -149,15 +252,15 @@ class batch
         internal::checked(li_batch_read, invocation, &n);
         records_.reserve(n);
         for (size_t i = 0; i < n; i++)
-            records_.emplace_back(li_batch_get(invocation, i));
+            records_.emplace_back(li_batch_peek(invocation, i));
     }
     const_iterator begin() const noexcept
     {
-        return records_.begin();
+        return { invocation_, records_.data() };
     }
     const_iterator end() const noexcept
     {
-        return records_.end();
+        return { invocation_, records_.data() + records_.size() };
     }
     size_t size() const noexcept
     {
@@ -165,6 +268,12 @@ class batch
     }
     /* Throws std::out_of_range for a wrong index. */
     const record &operator[](size_t index) const
+    {
+        li_batch_get(invocation_, index);
+        return records_.at(index);
+    }
+    /* The same, but the record stays unread. */
+    const record &peek(size_t index) const
     {
         return records_.at(index);
     }
@@ -176,7 +285,7 @@ class batch
             return std::nullopt;
         return record(plain);
     }
-    /* Fails one record. The later records of its key run again after it, and the others succeed. */
+    /* Fails one record. The later records of its key run again after it. The others succeed if the handler reads them. */
     void fail(const record &failed, const std::string &message) const noexcept
     {
         li_batch_fail(invocation_, failed.get(), message.c_str());
@@ -252,7 +361,7 @@ class consume_options
         options_.flags |= LI_CONSUME_IN_ORDER;
         return *this;
     }
-    /* With lambdainvoke::unlimited, a record is retried until it succeeds or its handler throws no_retry. */
+    /* Limit the attempts of a record. By default, it is retried until it succeeds or its handler throws no_retry. */
     consume_options &attempts(int64_t most) noexcept
     {
         options_.attempts = static_cast<uint32_t>(std::min<int64_t>(most, LI_UNLIMITED_ATTEMPTS));
@@ -281,7 +390,7 @@ class consume_options
         options_.flags |= LI_CONSUME_QUEUE_DEAD_LETTERS;
         return *this;
     }
-    /* Limit the load while every record fails (LI_CONSUME_CIRCUIT_BREAKER). */
+    /* Count no attempts while the circuit breaker is open (LI_CONSUME_CIRCUIT_BREAKER). */
     consume_options &circuit_breaker() noexcept
     {
         options_.flags |= LI_CONSUME_CIRCUIT_BREAKER;

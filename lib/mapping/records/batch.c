@@ -20,6 +20,7 @@ typedef struct batch_state {
     lii_attachment base;
     lii_records records;
     li_status status;   /* of reading; after an error there are no records */
+    int has_failure;    /* of any record */
     int fails_whole;    /* a record has failed that no partial batch response can name */
     int has_marks;      /* its loan had them at the first read */
     int has_started;    /* a loop has got a record */
@@ -147,11 +148,21 @@ li_status li_batch_read(li_invocation *invocation, size_t *n, li_error *err)
     return lii_error(err, b->status, LI_DETAIL_NONE, NULL, "%s", batch_error_text(b));
 }
 
-const li_batch_record *li_batch_get(li_invocation *invocation, size_t index)
+const li_batch_record *li_batch_peek(li_invocation *invocation, size_t index)
 {
     const batch_state *b = batch_state_of(invocation);
 
     return index < b->records.n ? &b->records.all[index]->record : NULL;
+}
+
+const li_batch_record *li_batch_get(li_invocation *invocation, size_t index)
+{
+    const batch_state *b = batch_state_of(invocation);
+
+    if (index >= b->records.n)
+        return NULL;
+    atomic_store_explicit(&b->records.all[index]->is_read, 1, memory_order_relaxed);
+    return &b->records.all[index]->record;
 }
 
 const li_record_attribute *li_batch_header(const li_batch_record *record, const char *name)
@@ -375,6 +386,7 @@ static void fail_record(batch_state *b, const li_batch_record *record, li_slice 
     lii_record_copy *copy;
     li_slice group;
 
+    b->has_failure = 1;
     if (!b->message && message.len > 0)
         b->message = lii_copy_text(b->records.allocator, message.ptr, message.len);
     if (b->records.report == LII_REPORT_NOTHING || !record || record->index >= b->records.n) {
@@ -509,20 +521,32 @@ static int32_t respond_partially(const batch_state *b, li_invocation *invocation
     return verdict;
 }
 
-/* A handler that leaves its loop of li_batch_next early has not handled the remaining records, so they fail. */
+/* A handler that leaves its loop of li_batch_next early has not handled the remaining records. Nor has one that fails a
+ * record handled those that it has not read. Without a failure or such a loop, it may have used the JSON event. */
+static void fail_unreached(batch_state *b, li_invocation *invocation)
+{
+    int has_loop = b->next > 0;
+    const li_batch_record *record;
+
+    if (!has_loop && !b->has_failure)
+        return;
+    while ((record = next_record(b)) != NULL) {
+        if (!has_loop && atomic_load_explicit(&b->records.all[record->index]->is_read, memory_order_relaxed))
+            continue;
+        fail_record(b, record, LII_S("the handler responded before it had read all records"));
+        tell_consumer(b, invocation, record, NULL);
+    }
+}
+
 int32_t li_batch_respond(li_invocation *invocation)
 {
     batch_state *b = batch_state_of(invocation);
-    const li_batch_record *record;
 
     if (lii_invocation_take_failure(invocation, NULL) < 0) /* a response would replace li_invocation_fail's error */
         return LI_FAILED;
     if (b->status != LI_OK)
         return fail_invocation(invocation, "UnreadableBatch", batch_error_text(b));
-    while (b->next > 0 && (record = next_record(b)) != NULL) {
-        fail_record(b, record, LII_S("the handler responded before li_batch_next had returned all records"));
-        tell_consumer(b, invocation, record, NULL);
-    }
+    fail_unreached(b, invocation);
     if (b->fails_whole)
         return fail_invocation(invocation, "RecordFailed", batch_error_text(b));
     if (b->records.report != LII_REPORT_NOTHING)

@@ -8,6 +8,7 @@
 #include <iostream>
 #include <map>
 #include <thread>
+#include <utility>
 
 using namespace std::chrono_literals;
 using lambdainvoke::batch;
@@ -209,7 +210,7 @@ static void each_record_gives_a_partial_batch_response()
     assert(engine.invoke("ship", event) == R"({"batchItemFailures":[{"itemIdentifier":"1"}]})");
     assert(done == texts{ "good" });
     engine.function("sink", lambdainvoke::whole_batch([](const batch &orders) { orders.fail(orders[1], "bad"); }));
-    assert(engine.invoke("sink", event) == R"({"batchItemFailures":[{"itemIdentifier":"2"}]})");
+    assert(engine.invoke("sink", event) == R"({"batchItemFailures":[{"itemIdentifier":"1"},{"itemIdentifier":"2"}]})");
 
     li_local_stream *topic = create_topic(engine, "orders", { "first", "bad", "held" });
     li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
@@ -249,6 +250,39 @@ static void a_batch_fails_single_records()
     assert((calls == texts{ "012345", "e", "05", "3", "2" }));
     assert(dead == texts{ "invalid" });
     assert(committed(topic) == 6);
+}
+
+/* The handler walks its batch with an iterator, a reverse iterator or an index, and returns at its one failure. */
+static void the_unread_records_of_a_batch_run_again(int way)
+{
+    texts shipped;
+    bool has_failed = false;
+    lambdainvoke::engine engine;
+    li_local_stream *topic = create_topic(engine, "orders", { "a", "b", "c", "d", "e" });
+    const auto handler = [&](const batch &orders) {
+        const auto fails = [&](const record &order) {
+            if (order.value() == "c" && !std::exchange(has_failed, true)) {
+                orders.fail(order, "the connection is lost");
+                return true;
+            }
+            shipped.push_back(order.value());
+            return false;
+        };
+        assert(orders.peek(orders.size() - 1).value().has_value());
+        if (way == 0)
+            (void)std::any_of(orders.begin(), orders.end(), fails);
+        if (way == 1)
+            (void)std::any_of(std::make_reverse_iterator(orders.end()), std::make_reverse_iterator(orders.begin()),
+                              fails);
+        for (size_t i = 0; way == 2 && i < orders.size(); i++)
+            if (fails(orders[i]))
+                return;
+    };
+    engine.consume("orders", handler, consume_options().batch(5));
+    engine.advance(10s);
+    std::sort(shipped.begin(), shipped.end());
+    assert((shipped == texts{ "a", "b", "c", "d", "e" }));
+    assert(committed(topic) == 5);
 }
 
 /* It cannot be moved. */
@@ -309,7 +343,9 @@ static void a_batch_responds_later()
     engine.consume("orders", lambdainvoke::cold_start([&] { return lambdainvoke::respond_later(handler); }),
                    consume_options().batch(3));
     engine.advance(1s);
-    open.at(0).first.fail(open[0].first[1], "once");
+    for (const record &order : open.at(0).first)
+        if (order.value() == "b")
+            open[0].first.fail(order, "once");
     assert(open[0].second.respond());
     engine.advance(2s);
     assert(committed(topic) == 1 && open.at(1).first.size() == 1);
@@ -328,6 +364,8 @@ try {
     a_stop_finishes_and_commits_the_running_record();
     each_record_gives_a_partial_batch_response();
     a_batch_fails_single_records();
+    for (int way = 0; way < 3; way++)
+        the_unread_records_of_a_batch_run_again(way);
     each_parallel_call_has_its_own_cold_start();
     a_record_responds_later();
     a_batch_responds_later();

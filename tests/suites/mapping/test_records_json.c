@@ -228,8 +228,12 @@ static int32_t misbehave(li_invocation *invocation, void *environment, void *use
     (void)environment, (void)user;
     if (strcmp(name, "early") == 0) {
         li_batch_next(invocation);
+    } else if (strcmp(name, "unread") == 0) {
+        li_batch_peek(invocation, 2);
+        li_batch_fail(invocation, li_batch_get(invocation, 0), NULL);
     } else if (strcmp(name, "backwards") == 0) {
         li_batch_fail(invocation, li_batch_get(invocation, 3), NULL);
+        li_batch_get(invocation, 2);
         li_batch_fail(invocation, li_batch_get(invocation, 0), NULL);
     } else if (strcmp(name, "unknown") == 0) {
         li_batch_fail(invocation, li_batch_get(invocation, 4), "no such record");
@@ -243,6 +247,7 @@ START_TEST(test_an_unusual_handler_acknowledges_no_record_by_accident)
 {
     static const char *const cases[][2] = {
         { "early", FAILURES(ITEM("2") "," ITEM("3") "," ITEM("4")) },
+        { "unread", FAILURES(ITEM("1") "," ITEM("2") "," ITEM("3") "," ITEM("4")) },
         { "backwards", FAILURES(ITEM("1") "," ITEM("2") "," ITEM("4")) },
         { "unknown", "no such record" },
         { "failed", "Boom" },
