@@ -21,10 +21,7 @@ static const char usage[] =
     "  --poison VALUE       fail each record that has this value; it is retried only with --attempts\n";
 
 struct settings {
-    lambdainvoke::consume_options options = lambdainvoke::consume_options()
-                                                .attempts(lambdainvoke::unlimited)
-                                                .circuit_breaker()
-                                                .timeout(std::chrono::seconds(30));
+    lambdainvoke::consume_options options = lambdainvoke::consume_options().timeout(std::chrono::seconds(30));
     uint32_t workers = 16;
     std::optional<std::string> poison;
     bool has_attempts = false;

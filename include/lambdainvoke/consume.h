@@ -4,12 +4,17 @@
  * A consumer is a function with an event source mapping, whose rules suit production instead of imitating Lambda. Each
  * invocation has one record or one batch. Records of one key or FIFO group run in order, and all others run in parallel.
  *
- * A failed record is retried after a second, and the wait doubles up to a minute. Only its own key waits for it. After
- * li_invocation_no_retry or its last attempt, a record goes to the dead-letter destination. Without one, or while that
- * fails, the record waits, and li_engine_check_backends fails.
+ * A record leaves its source only when its handler has succeeded, or a copy is confirmed elsewhere. A failed record is
+ * retried after a second, and the wait doubles up to a minute. Only its own key waits for it. After
+ * li_invocation_no_retry, or its last attempt if you limit them, a record goes to the dead-letter destination. Without
+ * one, or while that fails, the record waits, and li_engine_check_backends fails.
  *
- * Set attempts to LI_UNLIMITED_ATTEMPTS, and call li_invocation_no_retry for bad data. With a limit, an outage of the
- * handler's database can make dead letters of good records.
+ * When 20 different records have failed without a success between them, the circuit breaker opens. The consumer then
+ * makes at most ten calls a second, until a record succeeds.
+ *
+ * An attempt lasts until its handler returns, and li_engine_check_backends fails from its timeout on. A late success
+ * counts, unless li_invocation_is_cancelled has returned 1 to that handler. A pending or polled invocation fails at its
+ * timeout.
  *
  * The mapping is not stored, so call li_consume at each start. If the engine has no logger, the mapping's warnings go
  * to li_logger_stderr(). */
@@ -31,8 +36,7 @@ typedef li_status (*li_dead_letter_handler)(void *user, const li_batch_record *r
 
 #define LI_UNLIMITED_ATTEMPTS 4294967295u /* for li_consume_options.attempts */
 
-/* LI_CONSUME_CIRCUIT_BREAKER limits the load in an outage. When 20 different records have failed without a success between
- * them, the consumer makes at most ten calls a second and counts no attempts, until a record succeeds.
+/* With LI_CONSUME_CIRCUIT_BREAKER, failures use no attempts while the circuit breaker is open.
  *
  * With LI_CONSUME_QUEUE_DEAD_LETTERS, a message that has no attempts left goes to its queue's own dead-letter exchange or
  * redrive policy. It replaces dead_letters. RabbitMQ drops the message if the queue has no such exchange.
@@ -70,7 +74,7 @@ typedef struct li_consume_options {
     li_source source;            /* a source of your own, without a part; taken, also after an error */
     uint64_t memory_bytes;       /* the budget for the records that the mapping holds (default: 64 MiB) */
     uint32_t parallel;           /* calls that run at once, up to 1024 (default: one for each worker) */
-    uint32_t attempts;           /* of a record (default: 10 with a destination, or LI_UNLIMITED_ATTEMPTS) */
+    uint32_t attempts;           /* of a record (default: LI_UNLIMITED_ATTEMPTS) */
     uint32_t timeout_ms;         /* of one attempt (default: 5 minutes) */
     uint32_t reserved;           /* 0 */
     uint64_t flags;              /* LI_CONSUME_* */

@@ -57,6 +57,7 @@ typedef enum lii_incident {
     LII_INCIDENT_WARNING, /* of the mapping */
     LII_INCIDENT_SOURCE,  /* a warning of its source, which must not crowd out the others */
     LII_INCIDENT_RETRY,   /* the first failure of a consumer's record; it is only logged */
+    LII_INCIDENT_REPEAT,  /* its later failures, which must not crowd out the first ones; likewise */
     LII_INCIDENT_BREAKER, /* a consumer's circuit breaker has opened or closed; it is only logged */
     LII_N_INCIDENTS
 } lii_incident;

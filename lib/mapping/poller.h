@@ -413,6 +413,7 @@ int lii_batch_is_refused(const lii_polled_batch *batch); /* the function was not
 /* its only record is too large for an event, and is not retried */
 int lii_batch_is_undeliverable(const lii_polled_batch *batch);
 void lii_response_count(const lii_polled_batch *batch, uint64_t now_ms); /* updates counters and metrics */
+uint64_t lii_count_item_failures(li_slice response); /* its batchItemFailures; 0 if it is not JSON */
 
 /* ---- settle.c: only for queues */
 void lii_settle(const lii_partition *queue, const li_item *const *items, size_t n, int32_t kind, uint64_t delay_ms);

@@ -28,9 +28,7 @@ int main(void)
     li_local_queue *queue;
 
     orders.name = li_z("orders");
-    options.attempts = LI_UNLIMITED_ATTEMPTS;
     options.on_dead_letter = print_dead_letter;
-    options.flags = LI_CONSUME_CIRCUIT_BREAKER;
     options.timeout_ms = 30000;
     /* For RabbitMQ, pass li_part_amqp() and "amqp://HOST" to li_consume. */
     if (li_engine_new(&engine, NULL, &err) != LI_OK || li_local_queue_new(engine, &orders, &queue, &err) != LI_OK ||

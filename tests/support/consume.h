@@ -119,6 +119,8 @@ static inline void keep_line(void *self, int32_t level, const char *text, size_t
              level <= LI_LOG_WARN ? " (warning)" : "");
 }
 
+static li_logger_ops logger_ops = { sizeof logger_ops, 1, LI_LOGGER_NO_HANDLERS, "test", keep_line };
+
 static inline const char *source_name(void)
 {
     return kind == FIFO ? "orders.fifo" : "orders";
@@ -126,8 +128,7 @@ static inline const char *source_name(void)
 
 static inline void begin_with(int of_kind, const li_allocator *allocator)
 {
-    static const li_logger_ops ops = { sizeof ops, 1, LI_LOGGER_NO_HANDLERS, "test", keep_line };
-    static const li_logger logger = { &ops, NULL };
+    static const li_logger logger = { &logger_ops, NULL };
     li_clock_virtual_options clock = LI_CLOCK_VIRTUAL_OPTIONS_INIT;
     li_engine_options engine = LI_ENGINE_OPTIONS_INIT;
     li_local_stream_options s = LI_LOCAL_STREAM_OPTIONS_INIT;

@@ -29,11 +29,7 @@ inline void wire_shop(lambdainvoke::engine &shop, const mailer &send_mail)
         accept_order(order, context);
         context.send("mail", order.value(), li::send_options().idempotency_key(order.id()));
     };
-    const auto options = li::consume_options()
-                             .attempts(li::unlimited)
-                             .dead_letters("orders-dead")
-                             .circuit_breaker()
-                             .timeout(std::chrono::seconds(30));
+    const auto options = li::consume_options().dead_letters("orders-dead").timeout(std::chrono::seconds(30));
     shop.consume("orders", accept_and_confirm, options);
 }
 

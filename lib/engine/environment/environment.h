@@ -163,6 +163,12 @@ int lii_worker_step_aside(const li_engine *for_whom);
 void lii_worker_come_back(void);
 int lii_worker_is_alone_locked(li_engine *engine, uint64_t now_ns); /* no other can work, and nothing else is due */
 
+/* For the thread that runs or settles the invocation, which alone ends its loan. */
+static inline int lii_is_of_consumer(const li_invocation *invocation)
+{
+    return invocation->loan && invocation->loan->is_of_consumer;
+}
+
 /* ---- overdue.c: attempts that last until their handlers return. Call the others only if lii_overdue_applies */
 
 int lii_overdue_applies(const li_invocation *invocation);

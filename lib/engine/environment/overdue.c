@@ -1,4 +1,4 @@
-/* overdue.c - in an engine that keeps work, an attempt lasts until its handler returns.
+/* overdue.c - in an engine that keeps work, and in any consumer, an attempt lasts until its handler returns.
  *
  * A handler in this process cannot be ended, so its invocation is not settled at the timeout. It becomes overdue: the
  * log and the health check report it, and it keeps its lease, its key and its concurrency. watch.c does that for a
@@ -14,8 +14,10 @@ int lii_overdue_applies(const li_invocation *inv)
 {
     int is_plain_handler = inv->code->binding == LII_BIND_C && !(inv->code->flags & LI_FUNCTION_DURABLE);
 
-    if (!inv->engine->keeps_work || !is_plain_handler || inv->was_pending)
+    if (!is_plain_handler || inv->was_pending)
         return 0;
+    if (!inv->engine->keeps_work)
+        return lii_is_of_consumer(inv);
     return inv->lane != NULL || inv->loan != NULL;
 }
 
@@ -44,10 +46,13 @@ void lii_overdue_end_locked(li_invocation *inv)
 
 void lii_overdue_report(li_invocation *inv)
 {
-    lii_log(inv->engine->logger, LI_LOG_WARN,
-            "%s %s: the handler has outlasted its timeout of %llu ms; its attempt lasts until it returns",
-            inv->function->name, li_invocation_get_request_id(inv),
-            (unsigned long long)(inv->code->timeout_ns / LI_MS_NS));
+    if (inv->loan && inv->loan->report_overdue)
+        inv->loan->report_overdue(inv->loan);
+    else
+        lii_log(inv->engine->logger, LI_LOG_WARN,
+                "%s %s: the handler has outlasted its timeout of %llu ms; its attempt lasts until it returns",
+                inv->function->name, li_invocation_get_request_id(inv),
+                (unsigned long long)(inv->code->timeout_ns / LI_MS_NS));
     inv->engine->slot_users->overdue(inv);
 }
 

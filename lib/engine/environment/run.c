@@ -383,7 +383,7 @@ void lii_invocation_settle(li_invocation *inv)
         lii_recording_end(inv);
     if (inv->attempt == 0)       /* its execution had a timer to run, and no turn: that is no invocation */
         return;
-    if (inv->answer.function_error != LI_FUNCTION_ERROR_NONE)
+    if (inv->answer.function_error != LI_FUNCTION_ERROR_NONE && !lii_is_of_consumer(inv)) /* which limits its own lines */
         lii_log_failure(inv, "invocation");
     if (engine->observer)
         lii_observer_note_end(inv);

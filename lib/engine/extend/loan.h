@@ -33,6 +33,8 @@ li_status lii_invocation_exit_with(li_invocation *invocation, int32_t status, li
 typedef struct lii_loan {
     /* Builds the event on demand. lender outlives all invocations. NULL: the payload is the event. */
     li_status (*write_event)(void *lender, li_invocation *invocation, lii_buf *event);
+    /* Logs that the handler outlasts its timeout, on any thread and before done. NULL: the engine logs it. */
+    void (*report_overdue)(struct lii_loan *loan);
     void *lender;
     uint32_t attempt;
     int32_t is_of_consumer;  /* it may start during a shutdown, and its handler may set retry_after_ms */

@@ -3,20 +3,23 @@
  *
  * A long series of bad records looks like an outage. Most trials therefore take a new record, so that a good one is reached.
  *
- * Failed batches open it too, even without the option, so that their splitting backs off. One bad record fails many of
- * them, so attempts are excused only after enough different records have failed. */
+ * Failed batches open it too, so that their splitting backs off. One bad record fails many of them, so it counts as an
+ * outage only after enough different records have failed.
+ *
+ * It only slows the calls, unless LI_CONSUME_CIRCUIT_BREAKER also lets it excuse attempts. Otherwise a few bad records
+ * that never use up their attempts could stop the consumer. */
 #include "mapping/consumer/consumer.h"
 
-enum { FAILED_MOST = 20, TRIAL_MS = 100, TRIALS_FOR_A_RETRY = 5, MESSAGES_HELD_MOST = 500 };
+enum { FAILED_MOST = 20, TRIAL_MS = 100, TRIALS_FOR_A_RETRY = 5, MESSAGES_HELD_MOST = 500, FIFO_GROUP_HELD_MOST = 10 };
 
-static int has_breaker(const lii_consumer *c)
+int lii_breaker_sees_outage(const lii_consumer *c)
 {
-    return (c->settings->options.flags & LI_CONSUME_CIRCUIT_BREAKER) != 0;
+    return c->breaker.n_failed == FAILED_MOST;
 }
 
 int lii_breaker_excuses(const lii_consumer *c)
 {
-    return has_breaker(c) && c->breaker.n_failed == FAILED_MOST;
+    return (c->settings->options.flags & LI_CONSUME_CIRCUIT_BREAKER) && lii_breaker_sees_outage(c);
 }
 
 /* Each restart during an outage would otherwise cost the same records one of their stored attempts. */
@@ -44,28 +47,15 @@ static void begin_trials(lii_consumer *c)
     lii_consumer_withdraw(c);
 }
 
-static const char *advise_on_attempts(const lii_consumer *c)
-{
-    uint32_t attempts = c->settings->options.attempts;
-
-    if (attempts == 0 || attempts == LI_UNLIMITED_ATTEMPTS)
-        return "Use no_retry for bad data";
-    return "An outage can use up the attempts of good records, so make them unlimited (LI_UNLIMITED_ATTEMPTS in C), and use no_retry for bad data";
-}
-
 static void trip(lii_consumer *c, const char *error)
 {
-    const char *what = "; the option circuit_breaker (LI_CONSUME_CIRCUIT_BREAKER in C) would limit the load";
-
-    if (has_breaker(c)) {
-        what = ", so the circuit breaker is open: until one succeeds, at most ten run each second";
-        begin_trials(c);
-    }
-    if (has_breaker(c) && c->n_samples == 0) /* no record has succeeded in this process */
+    begin_trials(c);
+    if (lii_breaker_excuses(c) && c->n_samples == 0) /* no record has succeeded in this process */
         refund_attempts(c);
-    lii_incident_report(c->poller->mapping, LII_INCIDENT_BREAKER, 1,
-                        ": %d records have failed in a row%s. %s. The last error: %s", FAILED_MOST, what,
-                        advise_on_attempts(c), error);
+    lii_incident_report(
+        c->poller->mapping, LII_INCIDENT_BREAKER, 1,
+        ": %d records have failed in a row, so the circuit breaker is open: until one succeeds, at most ten run each second. The last error: %s",
+        FAILED_MOST, error);
 }
 
 static void slow_splitting(lii_consumer *c, const char *error)
@@ -106,23 +96,29 @@ void lii_breaker_note_success(lii_consumer *c)
 {
     if (c->breaker.is_open)
         lii_incident_report(c->poller->mapping, LII_INCIDENT_BREAKER, 1, ": a record has succeeded, so %s",
-                            lii_breaker_excuses(c) ? "the circuit breaker is closed" : "batches resume");
+                            lii_breaker_sees_outage(c) ? "the circuit breaker is closed" : "batches resume");
     c->breaker.is_open = 0;
     c->breaker.n_split = 0;
     c->breaker.n_failed = 0;
 }
 
-/* A process that fails leaves the rest of a queue to the others. Any message that it holds may be the next to fail. */
+/* A process that fails leaves the rest of a queue to the others. Messages that snooze or have no attempts left do not
+ * count, nor do those behind them in a FIFO group. No trial can run them, so they would keep the breaker open. */
 static size_t limit_of_messages(const lii_consumer *c)
 {
     const lii_plan *plan = &c->poller->plan;
-    size_t n_failing = 0;
+    size_t n_waiting = 0;
 
-    if (!has_breaker(c) || !plan->options.is_queue)
+    if (!c->breaker.is_open || !plan->options.is_queue)
         return SIZE_MAX;
-    for (const lii_plan_partition *each = plan->first; each; each = each->next)
-        n_failing += each->tasks.n_failing;
-    return c->breaker.is_open || n_failing >= FAILED_MOST ? MESSAGES_HELD_MOST : SIZE_MAX;
+    for (const lii_plan_partition *each = plan->first; each; each = each->next) {
+        size_t n_snoozing = each->tasks.n_retried - each->tasks.n_failing;
+
+        n_waiting += n_snoozing + each->tasks.n_spent;
+    }
+    if (plan->options.is_fifo)
+        n_waiting *= FIFO_GROUP_HELD_MOST;
+    return MESSAGES_HELD_MOST + n_waiting;
 }
 
 static uint64_t make_trial(lii_consumer *c, uint64_t now_ms)

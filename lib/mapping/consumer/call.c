@@ -29,6 +29,26 @@ void lii_task_set_result(const lii_consumer *c, lii_task *first, lii_task_outcom
     }
 }
 
+/* ---- timeouts */
+
+void lii_call_report_timeout(const lii_task_call *call)
+{
+    char text[LII_RECORD_NAME_SIZE];
+    li_slice name = lii_task_name(call->consumer, call->tasks[0], text);
+
+    lii_incident_report(call->consumer->poller->mapping, LII_INCIDENT_WARNING, 1,
+                        ": record %.*s of %s has timed out, and it and its %s wait until the handler returns",
+                        LII_TEXT(name), call->loan.partition->id, call->loan.n > 1 ? "batch" : "key");
+}
+
+static void report_overdue(lii_loan *loan)
+{
+    lii_task_call *call = (lii_task_call *)(void *)loan;
+
+    atomic_store(&call->is_late, 1);
+    lii_call_report_timeout(call);
+}
+
 /* ---- the loan of a batch */
 
 static li_status read_tasks(lii_records_loan *loan, lii_records *records)
@@ -66,10 +86,12 @@ static void fail_task(lii_records_loan *loan, size_t index, const char *error)
     task->result.retry_after_ms = wish_ms == LII_RETRY_SNOOZE ? loan->base.snooze_ms : wish_ms;
 }
 
+/* The next record has a timeout of its own. */
 static void finish_task(lii_records_loan *loan, size_t index)
 {
-    const lii_task_call *call = (lii_task_call *)(void *)loan;
+    lii_task_call *call = (lii_task_call *)(void *)loan;
 
+    atomic_store(&call->is_late, 0);
     if (!call->is_repeated)
         atomic_store(&call->tasks[index]->is_finished, 1);
 }
@@ -102,6 +124,7 @@ void lii_call_lend(lii_task_call *call, lii_task *first)
     }
     call->loan.items = call->items;
     call->loan.n = n;
+    call->loan.records.base.report_overdue = report_overdue;
     if (n == 1)
         return;
     call->loan.records.read = read_tasks;
@@ -159,6 +182,8 @@ void lii_call_note_result(const lii_task_call *call, li_status status, const li_
         fail_call(call, error);
     } else if (loan->has_unreported) {
         fail_call(call, loan->error);
+    } else if (lii_count_item_failures(lii_piece(result->payload, result->payload_len)) > 0) {
+        fail_call(call, "the handler has responded with batchItemFailures; in a consumer, call li_batch_fail instead");
     } else if (call->loan.n > 1 && loan->base.retry_after_ms != LII_RETRY_BY_POLICY) {
         lii_incident_report(call->consumer->poller->mapping, LII_INCIDENT_WARNING, 1,
                             ": a no_retry or retry_after has applied to no record; call it just before li_batch_fail");

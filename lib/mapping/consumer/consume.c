@@ -8,7 +8,7 @@
 #include "mapping/consumer/consumer.h"
 #include "mapping/local/consumer.h"
 
-enum { ATTEMPTS = 10, TIMEOUT_MS = 300000, MEMORY_BYTES = 64 << 20, NAME_MOST = 64, OTHER_INVOCATIONS = 100 };
+enum { TIMEOUT_MS = 300000, MEMORY_BYTES = 64 << 20, NAME_MOST = 64, OTHER_INVOCATIONS = 100 };
 enum { BATCH_WAIT_MOST_MS = 300000 };
 enum {
     KNOWN_FLAGS = LI_CONSUME_CIRCUIT_BREAKER | LI_CONSUME_QUEUE_DEAD_LETTERS | LI_CONSUME_IN_ORDER | LI_CONSUME_DECLARE
@@ -72,8 +72,6 @@ static lii_consumer_settings *settings_new(li_engine *engine, li_record_handler 
     s->options.memory_bytes = o->memory_bytes ? o->memory_bytes : MEMORY_BYTES;
     s->options.timeout_ms = o->timeout_ms ? o->timeout_ms : TIMEOUT_MS;
     s->options.attempts = o->attempts;
-    if (o->attempts == 0 && (null_if_empty(o->dead_letters) || o->on_dead_letter || uses_queue(o)))
-        s->options.attempts = ATTEMPTS;
     return s;
 }
 

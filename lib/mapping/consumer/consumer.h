@@ -226,7 +226,8 @@ void lii_consumer_describe(lii_partition *partition, lii_held *held);
 /* ---- breaker.c, in the mapping's turn */
 void lii_breaker_note_failure(lii_consumer *consumer, lii_task *task, const char *error);
 void lii_breaker_note_split(lii_consumer *consumer, const char *error);
-int lii_breaker_excuses(const lii_consumer *consumer); /* failures use no attempts */
+int lii_breaker_sees_outage(const lii_consumer *consumer); /* it is open, because many different records have failed */
+int lii_breaker_excuses(const lii_consumer *consumer);     /* failures use no attempts */
 void lii_breaker_note_success(lii_consumer *consumer);
 uint64_t lii_breaker_carry_out(lii_consumer *consumer, uint64_t now_ms); /* lii_poller_carry_out, within its limits */
 
@@ -257,10 +258,12 @@ typedef struct lii_task_call {
     lii_consumer *consumer;
     lii_task **tasks; /* loan.n of them, with room for a full batch */
     const li_item **items;
-    int is_repeated; /* the explorer delivers them a second time, which has no results */
+    atomic_int is_late; /* its handler outlasts the timeout, and its attempt goes on */
+    int is_repeated;       /* the explorer delivers them a second time, which has no results */
 } lii_task_call;
 
 void lii_call_lend(lii_task_call *call, lii_task *first);
+void lii_call_report_timeout(const lii_task_call *call);
 void lii_call_note_result(const lii_task_call *call, li_status status, const li_invoke_result *result);
 /* Any thread. All unfinished tasks of the call get the outcome, and the first of them gets the error, which may be NULL. */
 void lii_task_set_result(const lii_consumer *consumer, lii_task *first, lii_task_outcome outcome, const char *error);

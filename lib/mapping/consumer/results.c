@@ -155,6 +155,8 @@ static void take_failure(lii_consumer *c, lii_task *task, tally *t)
         report(c, LII_INCIDENT_WARNING, task, describe_wait(c), task->error);
     else if (is_first && !task->plan.is_spent)
         report(c, LII_INCIDENT_RETRY, task, "has failed, and will be retried", task->error);
+    else if (!task->plan.is_spent && lii_failure_logger(lii_mapping_logger(p->mapping)))
+        report(c, LII_INCIDENT_REPEAT, task, "has failed again", task->error);
 }
 
 /* The fault may be the release's. So without a destination, the evidence is deleted, and the next start runs the record
@@ -436,7 +438,7 @@ void lii_consumer_describe(lii_partition *partition, lii_held *held)
         if (c->splitting.since_ms != 0 && c->splitting.since_ms < blockage->since_ms)
             blockage->since_ms = c->splitting.since_ms;
         blockage->attempts = worst->attempts;
-        if (lii_breaker_excuses(c))
+        if (lii_breaker_sees_outage(c))
             held->tried = lii_task_name(c, lii_task_of(worst), c->breaker.tried);
         blockage->is_stuck = lii_plan_task_is_stuck(plan, worst);
         if (blockage->is_stuck)

@@ -61,22 +61,15 @@ static void set_overrun(lii_runner *r, int is_overrun)
     pthread_mutex_unlock(&r->consumer->lock);
 }
 
-/* A handler that has timed out cannot be ended, and would overwrite the work of its retry or of its key's next record. */
+/* A pending or polled invocation fails at its timeout. Its handler cannot be ended, and would overwrite the work of its
+ * retry or of its key's next record. */
 static void note_overrun(lii_runner *r, int is_interrupted)
 {
-    li_mapping *m = mapping_of(r);
-    char text[LII_RECORD_NAME_SIZE];
-    li_slice name;
-
-    if (!lii_loan_is_overrun(m->engine, &r->call.loan.records.base))
+    if (!lii_loan_is_overrun(mapping_of(r)->engine, &r->call.loan.records.base))
         return;
-    name = lii_task_name(r->consumer, r->task, text);
     set_overrun(r, 1);
-    if (is_interrupted)
-        return;
-    lii_incident_report(m, LII_INCIDENT_WARNING, 1,
-                        ": record %.*s of %s has timed out, and it and its %s wait until the handler returns",
-                        LII_TEXT(name), r->call.loan.partition->id, r->call.loan.n > 1 ? "batch" : "key");
+    if (!is_interrupted)
+        lii_call_report_timeout(&r->call);
 }
 
 static void note_result(lii_runner *r, li_status status, const li_invoke_result *result)
@@ -101,6 +94,7 @@ static void answered(void *runner, li_status status, const li_invoke_result *res
     (void)err;
     if (!r->call.is_repeated) /* a duplicate cannot undo the first success */
         note_result(r, status, result);
+    atomic_store_explicit(&r->call.is_late, 0, memory_order_relaxed);
     if (atomic_fetch_sub(&r->n_awaited, 1) == 1)
         conclude_later(r);
 }
@@ -356,7 +350,9 @@ int lii_runner_invoke(lii_consumer *c, lii_task *task)
 
 static int blocks_locked(const lii_runner *r, const lii_partition *partition)
 {
-    for (const lii_plan_task *t = r->is_overrun ? &r->task->plan : NULL; t; t = t->with)
+    if (!r->is_overrun && !atomic_load(&r->call.is_late))
+        return 0;
+    for (const lii_plan_task *t = &r->task->plan; t; t = t->with)
         if (t->partition == &partition->plan)
             return 1;
     return 0;

@@ -213,6 +213,8 @@ static void remove_task(lii_plan *p, const lii_plan_task *t)
     all->n--;
     if (t->is_retried)
         all->n_retried--;
+    if (t->is_spent)
+        all->n_spent--;
     if (t->has_failed)
         forget_failure(all, t);
     pass_key_on(p, t);
@@ -276,6 +278,8 @@ static void count_attempt(const lii_plan *p, lii_plan_task *t, lii_plan_failure 
         t->attempts++;
     t->is_spent = failure == LII_FAILURE_FINAL ||
                   (p->options.max_attempts > 0 && t->attempts >= p->options.max_attempts);
+    if (t->is_spent)
+        all->n_spent++;
 }
 
 static void delay(lii_plan_task *t, uint64_t due_ms)

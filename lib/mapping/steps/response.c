@@ -177,8 +177,7 @@ static void log_failure(const lii_polled_batch *b)
             m->info.uuid, b->error, place);
 }
 
-/* As on AWS, the records count as done. That is seldom what the handler's author wanted. */
-static void warn_of_ignored_report(li_mapping *m, li_slice response)
+uint64_t lii_count_item_failures(li_slice response)
 {
     static const char member[] = "batchItemFailures";
     lii_json_value failures, failure;
@@ -186,12 +185,20 @@ static void warn_of_ignored_report(li_mapping *m, li_slice response)
     size_t at = 0;
 
     if (response.len == 0 || !lii_memmem(response.ptr, response.len, member, strlen(member)))
-        return;
+        return 0;
     if (lii_json_check(response.ptr, response.len, LII_JSON_DEPTH, NULL) != 0)
-        return;
+        return 0;
     failures = lii_json_get(lii_json_root(response.ptr, response.len), member, LI_Z);
     while (failures.type == LII_JSON_ARRAY && lii_json_next(failures, &at, NULL, &failure))
         n++;
+    return n;
+}
+
+/* As on AWS, the records count as done. That is seldom what the handler's author wanted. */
+static void warn_of_ignored_report(li_mapping *m, li_slice response)
+{
+    uint64_t n = lii_count_item_failures(response);
+
     if (n > 0)
         lii_incident_ignored_failures(m, n);
 }

@@ -393,7 +393,9 @@ static void play(char step, uint64_t n_before)
         WAIT_UNTIL(command == 0);
     } else if (step == 'T') {
         skip(TIMEOUT_MS);
-        if (the_way != BY_INLINE_CALL || has_returned)
+        if (the_way == BY_CONSUMER && !has_returned) /* its attempt lasts until the handler returns */
+            WAIT_UNTIL(li_engine_check_backends(engine, &why) != LI_OK && strstr(why.text, "still runs"));
+        else if (the_way != BY_INLINE_CALL || has_returned)
             WAIT_UNTIL(metrics().invocations > n_before);
     } else {
         command = step == 'P' ? 'P' : 'D';
@@ -414,7 +416,7 @@ static void check_after_timeout(const char *order)
 {
     int is_over = has_ended(order, strlen(order));
     int was_pending = strstr(order, "PT") == order || strstr(order, "TP") == order;
-    int is_abandoned = the_way != BY_INLINE_CALL || was_pending;
+    int is_abandoned = (the_way != BY_INLINE_CALL && the_way != BY_CONSUMER) || was_pending;
 
     if (is_over && is_abandoned)
         WAIT_UNTIL(metrics().late_results > 0);
@@ -439,7 +441,8 @@ static void check_after_timeout(const char *order)
 static void run_case(way of_way, const char *order)
 {
     size_t timeout_at = strcspn(order, "T");
-    int times_out = !has_ended(order, timeout_at);
+    int succeeds_late = of_way == BY_CONSUMER && strchr(order, 'D');
+    int times_out = !has_ended(order, timeout_at) && !succeeds_late;
     uint64_t n_before;
 
     begin(of_way, handle);

@@ -119,6 +119,7 @@ START_TEST(test_a_dead_letter_has_its_bytes_origin_and_error)
     send_record(0)->n_failures = ALWAYS;
     send_record(1);
     options.dead_letters = "dead";
+    options.attempts = 10;
     consume();
     pass(600000);
     ck_assert_int_eq(records[1].n_runs, 10);

@@ -2,7 +2,7 @@
 #include "support/consume.h"
 
 enum { CALLS_MOST = 20000, KEYS_MOST = RECORDS_MOST };
-enum { WHOLE, SINGLY, SKIPPING, LEAVING, N_STYLES }; /* how the handler treats a bad record */
+enum { WHOLE, SINGLY, SKIPPING, LEAVING, LEAVING_BY_INDEX, N_STYLES }; /* how the handler treats a bad record */
 
 static int style, is_down, n_calls, n_environments;
 static uint64_t call_ms, down_wait_ms, busy_until_ms[KEYS_MOST];
@@ -33,16 +33,16 @@ static void note_call(li_invocation *invocation, size_t n)
         ck_abort_msg("call %d has %d records", n_calls, (int)n);
     sizes[n_calls++] = n;
     for (size_t i = 0; i < n; i++) {
-        sent *r = sent_of(li_batch_get(invocation, i));
+        sent *r = sent_of(li_batch_peek(invocation, i));
 
         r->n_runs++;
-        attempts[r - records] = li_batch_get(invocation, i)->attempt;
+        attempts[r - records] = li_batch_peek(invocation, i)->attempt;
         if (key_of(r) != NO_KEY && busy_until_ms[key_of(r)] > now_ms())
             ck_abort_msg("key %d is in two batches", key_of(r));
     }
     for (size_t i = 0; i < n; i++)
-        if (key_of(sent_of(li_batch_get(invocation, i))) != NO_KEY)
-            busy_until_ms[key_of(sent_of(li_batch_get(invocation, i)))] = now_ms() + call_ms;
+        if (key_of(sent_of(li_batch_peek(invocation, i))) != NO_KEY)
+            busy_until_ms[key_of(sent_of(li_batch_peek(invocation, i)))] = now_ms() + call_ms;
     li_invocation_simulate(invocation, call_ms * LI_MS_NS);
 }
 
@@ -86,7 +86,10 @@ static int32_t write_batch(li_invocation *invocation, void *environment, void *u
     }
     for (size_t i = 0; i < n && style <= SINGLY; i++)
         write_record(invocation, li_batch_get(invocation, i));
-    while (style > SINGLY && (record = li_batch_next(invocation)) != NULL)
+    for (size_t i = 0; i < n && style == LEAVING_BY_INDEX; i++)
+        if (write_record(invocation, li_batch_get(invocation, i)) == LI_FAILED)
+            break;
+    while ((style == SKIPPING || style == LEAVING) && (record = li_batch_next(invocation)) != NULL)
         if (write_record(invocation, record) == LI_FAILED && style == LEAVING)
             break;
     return li_batch_respond(invocation);
@@ -382,6 +385,29 @@ START_TEST(test_a_careless_handler_loses_no_record)
 }
 END_TEST
 
+static int32_t respond_as_on_lambda(li_invocation *invocation, void *environment, void *user)
+{
+    if (!is_down)
+        return write_batch(invocation, environment, user);
+    li_invocation_respond(invocation, "{\"batchItemFailures\":[{\"itemIdentifier\":\"0\"}]}", LI_Z);
+    return LI_DONE;
+}
+
+START_TEST(test_a_partial_batch_response_in_json_loses_no_record)
+{
+    begin_batches(STANDARD, _i ? 4 : 1, 0);
+    options.batch_handler = respond_as_on_lambda;
+    is_down = 1;
+    send_records(4);
+    consume_with(NULL);
+    check_contains(log_text, "call li_batch_fail instead");
+    is_down = 0;
+    pass(1000);
+    check_once();
+    end();
+}
+END_TEST
+
 START_TEST(test_a_fifo_group_with_a_backlog_waits_only_briefly)
 {
     begin_batches(FIFO, 500, 5000);
@@ -537,10 +563,11 @@ Suite *suite_consume_batches(void)
     tcase_add_loop_test(tcase, test_poll_mode_takes_batches, 0, N_KINDS);
     tcase_add_test(tcase, test_each_parallel_call_has_an_environment);
     tcase_add_loop_test(tcase, test_bad_options_are_refused, 0, 5);
-    tcase_add_loop_test(tcase, test_random_failures_and_pauses_keep_the_order, 0, 96);
+    tcase_add_loop_test(tcase, test_random_failures_and_pauses_keep_the_order, 0, 120);
     tcase_add_loop_test(tcase, test_a_few_bad_records_before_all_keys_become_dead_letters, 0, N_KINDS);
     tcase_add_test(tcase, test_a_stop_during_an_outage_makes_no_trials);
     tcase_add_test(tcase, test_a_careless_handler_loses_no_record);
+    tcase_add_loop_test(tcase, test_a_partial_batch_response_in_json_loses_no_record, 0, 2);
     tcase_add_test(tcase, test_a_fifo_group_with_a_backlog_waits_only_briefly);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -85,15 +85,58 @@ START_TEST(test_a_snooze_beyond_the_hold_gets_a_warning)
 }
 END_TEST
 
-START_TEST(test_a_timeout_undoes_a_snooze)
+/* ---- timeouts */
+
+START_TEST(test_a_late_snooze_is_a_snooze)
 {
     begin(TOPIC);
     *send_record(0) = (sent){ .n_snoozes = 1, .retry_after_ms = HOUR_MS, .takes_ms = 2000 };
     options.timeout_ms = 1000;
     consume();
-    pass(2500);
-    ck_assert_int_eq(records[0].n_runs, 2);
-    pass(1000);
+    pass(HOUR_MS);
+    ck_assert_int_eq(records[0].n_runs, 1);
+    pass(5000);
+    check_once();
+    end();
+}
+END_TEST
+
+START_TEST(test_a_late_success_counts)
+{
+    begin(_i % N_KINDS);
+    send_record(0)->takes_ms = 301000;
+    send_record(0);
+    if (_i >= N_KINDS) {
+        options.batch_size = 2;
+        records[1].key = NO_KEY; /* in one call, simulated time passes only afterwards */
+    }
+    consume();
+    pass(300500);
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &why), LI_E_IO);
+    check_contains(why.text, "timed out");
+    check_contains(log_text, "wait until the handler returns");
+    pass(HOUR_MS);
+    check_once();
+    end();
+}
+END_TEST
+
+static int32_t give_up_once(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    if (record->attempt > 1)
+        return handle(invocation, record, user);
+    li_invocation_simulate(invocation, 301 * LI_SECOND_NS);
+    ck_assert(li_invocation_is_cancelled(invocation));
+    return LI_DONE;
+}
+
+START_TEST(test_a_handler_that_was_told_of_its_timeout_runs_again)
+{
+    begin(_i);
+    send_record(0);
+    consume_with(give_up_once);
+    pass(HOUR_MS);
+    check_once();
     end();
 }
 END_TEST
@@ -181,25 +224,62 @@ START_TEST(test_no_retry_takes_effect_while_the_breaker_is_open)
 }
 END_TEST
 
-START_TEST(test_without_the_breaker_an_outage_gets_advice)
+START_TEST(test_without_options_an_outage_makes_few_calls_and_lines)
 {
-    begin(TOPIC);
-    send_records(30, ALWAYS);
-    options.attempts = _i ? 5 : LI_UNLIMITED_ATTEMPTS;
+    int n_lines = 0;
+
+    logger_ops.caps |= LI_LOGGER_FAILURES;
+    begin(_i);
+    send_records(RECORDS_MOST, ALWAYS);
     consume();
-    ck_assert_int_eq(add_up().n_runs, 30);
-    check_contains(log_text, "the option circuit_breaker");
-    check_contains(log_text, _i ? "make them unlimited" : ". Use no_retry for bad data");
+    pass(25000);
+    ck_assert_int_le(add_up().n_runs, 250 + 40);
+    check_contains(log_text, "the circuit breaker is open");
+    check_contains(log_text, "has failed again: out of");
+    for (const char *at = log_text; (at = strchr(at, '\n')) != NULL; at++)
+        n_lines++;
+    ck_assert_int_le(n_lines, 2 * 20 + 2);
     end();
 }
 END_TEST
 
-/* ---- unlimited attempts */
+/* Without a destination, the bad messages stay in the process. */
+START_TEST(test_a_closed_breaker_does_not_limit_the_messages)
+{
+    begin(_i % 2 ? FIFO : STANDARD);
+    options.flags = _i / 2 ? LI_CONSUME_CIRCUIT_BREAKER : 0;
+    for (int i = 0; i < 1400; i++)
+        *send_record(i) = (sent){ .key = i, .n_failures = i % 2 ? ALWAYS : 0, .is_final = 1 };
+    consume();
+    pass(1000);
+    ck_assert_int_eq(count_finished(), 700);
+    end();
+}
+END_TEST
+
+/* More bad records than an open breaker lets a consumer hold come before a good one. */
+START_TEST(test_a_given_number_of_attempts_is_used_up_while_the_breaker_is_open)
+{
+    int has_destination = _i >= N_KINDS;
+
+    begin(_i % N_KINDS);
+    send_records(600, ALWAYS);
+    send_records(1, 0);
+    options.attempts = 3;
+    options.on_dead_letter = has_destination ? take_dead_letter : NULL;
+    consume();
+    pass(HOUR_MS / 6);
+    ck_assert_int_eq(records[600].n_done, 1);
+    ck_assert_int_eq(add_up().n_runs, 3 * 600 + 1);
+    ck_assert_int_eq(add_up().n_dead, has_destination ? 600 : 0);
+    end();
+}
+END_TEST
+
+/* ---- unlimited attempts, which are the default */
 
 static void consume_as_the_guide_does(void)
 {
-    options.flags = LI_CONSUME_CIRCUIT_BREAKER;
-    options.attempts = LI_UNLIMITED_ATTEMPTS;
     options.on_dead_letter = take_dead_letter;
     consume();
 }
@@ -253,11 +333,15 @@ Suite *suite_consume_outages(void)
     tcase_add_loop_test(tcase, test_a_rate_limit_spaces_the_records, 0, N_KINDS);
     tcase_add_loop_test(tcase, test_a_snooze_uses_no_attempt_and_keeps_the_order, 0, N_KINDS);
     tcase_add_test(tcase, test_a_snooze_beyond_the_hold_gets_a_warning);
-    tcase_add_test(tcase, test_a_timeout_undoes_a_snooze);
+    tcase_add_test(tcase, test_a_late_snooze_is_a_snooze);
+    tcase_add_loop_test(tcase, test_a_late_success_counts, 0, 2 * N_KINDS);
+    tcase_add_loop_test(tcase, test_a_handler_that_was_told_of_its_timeout_runs_again, 0, N_KINDS);
     tcase_add_loop_test(tcase, test_an_outage_makes_few_calls_and_no_dead_letters, 0, N_KINDS);
     tcase_add_loop_test(tcase, test_good_records_pass_300_bad_ones, 0, N_KINDS);
     tcase_add_test(tcase, test_no_retry_takes_effect_while_the_breaker_is_open);
-    tcase_add_loop_test(tcase, test_without_the_breaker_an_outage_gets_advice, 0, 2);
+    tcase_add_loop_test(tcase, test_without_options_an_outage_makes_few_calls_and_lines, 0, N_KINDS);
+    tcase_add_loop_test(tcase, test_a_closed_breaker_does_not_limit_the_messages, 0, 4);
+    tcase_add_loop_test(tcase, test_a_given_number_of_attempts_is_used_up_while_the_breaker_is_open, 0, 2 * N_KINDS);
     tcase_add_loop_test(tcase, test_with_unlimited_attempts_no_outage_makes_a_dead_letter, 0, 5 * N_KINDS);
     tcase_add_loop_test(tcase, test_with_unlimited_attempts_any_number_of_bad_records_pass, 0, N_KINDS);
     suite_add_tcase(suite, tcase);

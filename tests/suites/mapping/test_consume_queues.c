@@ -65,7 +65,7 @@ START_TEST(test_a_message_waits_until_there_is_a_policy)
 {
     begin(_i);
     send_poison();
-    consume_with_attempts(0);
+    consume_with_attempts(10);
     pass(600000);
     ck_assert_uint_eq(li_local_queue_count(queue), 1);
     ck_assert_int_ne(li_engine_check_backends(w.engine, NULL), LI_OK);
