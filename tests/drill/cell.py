@@ -78,7 +78,7 @@ class Cell:
         self.ledger = Timeline(Path("ledger"))
         self.is_flowing = False
         self.settings = {"WORKERS": "16", "TIMEOUT_S": "300", "BATCH": "10", **subject.settings, **incident.settings}
-        self._incident = incident
+        self.row = incident
         self._kinds = itertools.cycle(incident.stream or subject.stream)
         self._keys = itertools.cycle(range(KEYS))
         self._numbers = itertools.count()
@@ -163,9 +163,8 @@ class Cell:
         return set(self.ledger.texts("sent")) <= set(self.ledger.texts("end", "dead", "refused", "duplicate", "forgotten"))
 
     def run(self) -> list[tuple[int, str]]:
-        expected = self._incident.expected
+        expected = self.row.expected
         backoff_s = expected.backoff_s + (0 if expected.is_quiet else self.subject.backoff_s)
-        self.subject.wait_for_worker(self)
         self.send("short")
         self.require("the first item", lambda: self.ledger.texts("end"))
         self.require("a passed health check", lambda: self.ledger.texts("healthy", "unhealthy")[-1:] == ["-"])
@@ -175,13 +174,13 @@ class Cell:
         early = set(self.ledger.texts("accepted"))
         self.wait(WARM_UP_S / 2)
         self.require("each kind of item to finish without an incident", lambda: early <= set(self.ledger.texts("end", "dead")))
-        self._incident.script(self)
+        self.row.script(self)
         self.wait(judge.RECOVERY_S + backoff_s + WATCH_S)
         self.is_flowing = False
         self.wait(1)
         self.until(self.is_drained, judge.LATENCY_S)
         self.ledger.write("done")
-        cause = self.subject.causes.get(self._incident.name, expected.cause)
+        cause = self.subject.causes.get(self.row.name, expected.cause)
         expected = dataclasses.replace(expected, cause=cause, culprit=self.subject.culprit, backoff_s=backoff_s,
                                        has_schedule="jobs" in self.subject.traits and not self.subject.listing)
         return judge.violations(self.ledger.read(), expected)

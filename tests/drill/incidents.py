@@ -87,6 +87,17 @@ def restart(cell: Cell) -> None:
         cell.worker = cell.start_worker()
 
 
+def redeploy(cell: Cell) -> None:
+    with cell.no_stream():
+        cell.worker.stop()
+        cell.worker = cell.start_worker()
+
+
+def check_no_dead_letters(cell: Cell) -> None:
+    dead = cell.ledger.texts("dead")
+    cell.check(1, not dead, f"the outage made {len(dead)} dead letters")
+
+
 # ---- the other side fails
 
 @row("refused", "network", services=True, cause=NO_CONNECTION, may_repeat=True)
@@ -323,6 +334,8 @@ def fence(cell: Cell) -> None:
 def fail_all(cell: Cell) -> None:
     with cell.flag("failing"), cell.incident():
         cell.wait()
+    if cell.subject.listing:      # its attempts are unlimited
+        check_no_dead_letters(cell)
 
 
 @row("one-keeps-failing", "source ordered retries", stream=PLAIN_STREAM, settings={"DEAD_LETTERS": "", "ATTEMPTS": "", "BATCH": "1"},
@@ -364,8 +377,9 @@ def deploy(cell: Cell) -> None:
 
 @row("crashing-record", "consumer", stream=("short",), may_repeat=True)
 def crash(cell: Cell) -> None:
-    """Kafka's record is condemned. A queue's is only named, and then succeeds."""
+    """Kafka's record is condemned, and becomes a dead letter if it can. Any other is only named, and then succeeds."""
     is_kafka = "kafka" in cell.subject.traits
+    becomes_letter = is_kafka and cell.subject.has_dead_letters
     with cell.flag("crash"), cell.incident():
         cell.worker.may_exit = True
         item = cell.send("crashing")
@@ -375,17 +389,23 @@ def crash(cell: Cell) -> None:
             last_words = cell.ledger.texts("warning", who=cell.worker.name)[-3:]
             cell.worker = cell.start_worker()
         cell.check(2, any("runs alone" in line for line in last_words), f"the log names no suspect: {last_words}")
-        if is_kafka:
+        if becomes_letter:
             cell.until(lambda: cell.ledger.texts("dead"), RECOVERY_S)
             cell.check(3, cell.ledger.texts("dead") == [item], f"{item} is not the only dead letter after five starts")
-    if not is_kafka:
+    if not becomes_letter:
         restart(cell)
 
 
 @row("hung-handler", "source ordered", stream=("short",), settings={"TIMEOUT_S": "5"}, cause="timed out|timeout", may_repeat=True)
 def hang(cell: Cell) -> None:
-    with cell.holding(1), cell.incident():
-        cell.wait()
+    """The incident begins shortly before the timeout. A consumer's late success must count."""
+    with cell.holding(1) as (item,):
+        cell.wait(max(0, cell.subject.timeout_s - LATENCY_S))
+        with cell.incident():
+            cell.wait()
+    if "consumer" in cell.subject.traits:
+        cell.wait(LATENCY_S)
+        cell.check(1, cell.ledger.texts("begin").count(item) == 1, f"{item} has run again after its late success")
 
 
 # ---- nothing fails. The usual stream of a job queue or a consumer has a few bad items, which become dead letters
@@ -445,7 +465,20 @@ def snooze(cell: Cell) -> None:
     cell.check(1, not cell.ledger.texts("dead"), "the snoozes have used up the attempts")
 
 
-@row("stream-queue", "rabbitmq consumer", settings={"QUEUE_ARGUMENTS": '{"x-queue-type": "stream"}'}, is_quiet=True)
+@row("stream-queue", "rabbitmq consumer", stream=("short",), cause="stream")
+def meet_a_stream(cell: Cell) -> None:
+    """The queue is a stream for a while. The consumer must take nothing from it."""
+    with cell.no_stream():
+        cell.require("earlier work to finish", cell.is_drained)
+        with cell.incident():
+            cell.subject.replace_queue({"x-queue-type": "stream"})
+            for number in range(INCIDENT_S // 10):
+                cell.subject.publish(f"item-streamed-{number}")
+                cell.wait(10)
+        cell.subject.replace_queue({})
+    cell.check(1, not any("streamed" in item for item in cell.ledger.texts("begin")), "the consumer has read from the stream")
+
+
 def send_bursts(cell: Cell) -> None:
     """Bursts with a few failures make a consumer want another prefetch."""
     with cell.incident():

@@ -21,7 +21,8 @@ C_RECORD = """if (strstr(order->value.ptr, "item-bad")) li_invocation_no_retry(i
     : li_batch_fail(invocation, order, "planned by the drill");"""
 THROW = 'throw std::runtime_error("planned by the drill");'
 CPP_JOB = f"if (drill_job(drill_current_job()) != LI_DONE) {THROW}"
-CPP_RECORD = f"""{{ if (order.value().find("item-bad") == 0) throw lambdainvoke::no_retry("planned by the drill");
+CPP_RECORD = f"""{{ if (drill_is_invalid(order.value().data())) throw lambdainvoke::no_retry("planned by the drill");
+    if (drill_snoozes(order.value().data())) throw lambdainvoke::snooze(std::chrono::seconds(5));
     if (drill_record(order.value().data(), order.value().size(), order.attempt()) != LI_DONE) {THROW} }}"""
 
 PART_AND_ADDRESS = "drill_part(), drill_address()"
@@ -88,6 +89,7 @@ LISTINGS = {
                           {'li_part_sqlite(), "app.db"': PART_AND_ADDRESS}),
     "readme-jobs": Listing("README.md", ("jobs.cc",), {'function("mail",': CPP_JOB}, JOBS_DB),
     "readme-consume": Listing("README.md", ("consume.cc",), {"void ship(": CPP_RECORD}, ORDERS_DEAD),
+    "bare-consume": Listing("README.md", ("consume.cc",), {"void ship(": CPP_RECORD}, {**ORDERS, '.dead_letters("orders-dead")': ""}),
     "webhook": Listing("man/guide/job-queue.md", ("jobs.cc", "webhook.h", "post.cc"),
                        {"int post(std::string_view,": "return drill_job(drill_current_job()) == LI_DONE ? 200 : 503;"}, JOBS_DB),
     "outbox": Listing("man/guide/outbox.md", ("worker.cc",), {'function("ship",': CPP_JOB}, {**JOBS_DB, '"shop.db"': 'drill_setting("OUTBOX")'}),

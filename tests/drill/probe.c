@@ -71,6 +71,16 @@ int32_t drill_record(const char *value, size_t len, uint32_t attempt)
     return run_item(NULL, (li_slice){ value, len }, attempt);
 }
 
+int drill_snoozes(const char *value)
+{
+    return strstr(value, "snoozing") && exists("snooze");
+}
+
+int drill_is_invalid(const char *value)
+{
+    return strstr(value, "item-bad") || (strstr(value, "item-invalid") && exists("invalid"));
+}
+
 /* handler.hpp reads the payload just before it calls the handler. */
 const char *__wrap_li_invocation_get_payload(const li_invocation *invocation, size_t *len)
 {
@@ -117,7 +127,27 @@ static li_status submit(li_engine *engine, const char *how, const char *target, 
     return li_invoke_event(engine, target, LI_Z, payload, LI_Z, NULL, NULL, NULL);
 }
 
-/* A line is `upload BUCKET ITEM`, `message QUEUE ITEM` or `job FUNCTION ITEM`. */
+/* Runs the commands that an operator gives a consumer, as worker.c does. Returns 0 if the line is none of them. */
+static int control_consumer(li_engine *engine, const char *line)
+{
+    const char *function = drill_setting("FUNCTION");
+    long long value;
+    li_status status;
+
+    if (sscanf(line, "hourly-limit %lld", &value) == 1)
+        status = li_jobs_set_rate_limit(engine, function, value, LI_HOUR_NS / LI_MS_NS, NULL);
+    else if (strcmp(line, "pause 1") == 0)
+        status = li_function_pause(engine, function, LI_Z, NULL);
+    else if (strcmp(line, "pause 0") == 0)
+        status = li_function_resume(engine, function, LI_Z, NULL);
+    else
+        return 0;
+    if (status != LI_OK)
+        abort();
+    return 1;
+}
+
+/* Any other line is `upload BUCKET ITEM`, `message QUEUE ITEM` or `job FUNCTION ITEM`. */
 static void *send_items(void *engine)
 {
     char line[TEXT_SIZE];
@@ -126,6 +156,8 @@ static void *send_items(void *engine)
     char item[NAME_SIZE];
 
     while (read_line(line)) {
+        if (control_consumer(engine, line))
+            continue;
         if (sscanf(line, "%63s %63s %63s", how, target, item) != 3)
             abort();
         pthread_mutex_lock(&sending);

@@ -22,6 +22,10 @@ const li_part *drill_part(void);
 int32_t drill_job(const li_invocation *job);
 int32_t drill_record(const char *value, size_t len, uint32_t attempt);
 
+/* Whether a consumer's handler is to snooze this record, or to fail it with no_retry. */
+int drill_snoozes(const char *value);
+int drill_is_invalid(const char *value);
+
 /* The job that this thread runs, for a C++ handler that takes only the payload. */
 const li_invocation *drill_current_job(void);
 

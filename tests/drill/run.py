@@ -42,7 +42,7 @@ start_lock = threading.Lock()
 
 def why_left_out(cell: str) -> str | None:
     subject, incident = cell.split("/")
-    if subject in SERVICES and not INCIDENTS[incident].has_services:
+    if not SUBJECTS[subject].has_all_incidents and not INCIDENTS[incident].has_services:
         return "left out: the incident is not among those of the printed services"
     if cell in UNAFFECTED:
         return f"left out: {UNAFFECTED[cell]}"

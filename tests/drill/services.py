@@ -1,6 +1,7 @@
 """The subjects whose program is a service from the README or a guide (listings.py), on the storages and brokers of the other subjects.
 
-They have only the incidents whose @row has `services=True`. The drill sees what an operator sees: the standard error and the exit status."""
+The README's consumer has all incidents, and the others only those whose @row has `services=True`.
+The drill sees what an operator sees: the standard error and the exit status."""
 from __future__ import annotations
 
 import contextlib
@@ -14,7 +15,7 @@ from typing import IO
 from cell import Cell, Worker
 from judge import LATENCY_S
 from proxy import spawn
-from sources import Kafka, KafkaProxy, RabbitMq, Sqs
+from sources import SOURCES, Kafka, KafkaProxy, RabbitMq, Sqs
 from subjects import PLAIN_STREAM, Postgres, Sqlite, Subject
 from timeline import Timeline
 
@@ -61,6 +62,8 @@ class ServiceProcess(Worker):
 
 class Service(Subject):
     """The arguments repeat what the listing says: its number of workers, the size of its batches, and its function's name as a pattern."""
+
+    has_all_incidents = False
 
     def __init__(self, listing: str, traits: str, workers: int, function: str, batch: int = 1) -> None:
         self.listing = listing
@@ -121,8 +124,10 @@ class OnBroker(Service):
 
 class OnKafka(OnBroker, Kafka):
     def open(self, cell: Cell) -> dict[str, str]:
-        """The address has no login and no settings, like the one that is printed."""
+        """The address has no login and no settings, like the one that is printed, unless the incident needs those or a mock."""
         settings = super().open(cell)
+        if not cell.row.has_services or "MOCKS_KAFKA" in cell.settings:
+            return settings
         self.proxy = KafkaProxy(int(os.environ["KAFKA_BROKERS"].split(":")[1]))
         return {**settings, "CONSUME": f"kafka://{self.proxy.address}", "SERVERS": self.proxy.address, "ON_FAILURE": f"kafka://{self.dead}"}
 
@@ -135,12 +140,50 @@ class OnSqs(OnBroker, Sqs):
     pass
 
 
+class ReadmeConsumer(OnBroker):
+    """The README's consumer, or the same with no option but the group. It has the traits of worker.c's consumer on its broker."""
+
+    has_all_incidents = True
+    timeout_s = 300
+    backoff_s = 5      # an attempt can come a whole minute after the end of an outage
+
+    def __init__(self, listing: str, broker: str) -> None:
+        super().__init__(listing, 8, " ".join({broker, *SOURCES[f"{broker}-consumer"].traits}))
+        self.has_dead_letters = listing == "readme-consume"
+        if self.has_dead_letters:
+            self.stream = SOURCES[f"{broker}-consumer"].stream
+
+    def open(self, cell: Cell) -> dict[str, str]:
+        """FUNCTION is the name that li_consume chooses. No incident may take the dead letters away."""
+        settings = super().open(cell)
+        cell.settings.pop("DEAD_LETTERS", None)
+        name = "-".join(filter(None, (settings.get("GROUP"), settings["NAME"])))
+        return {**settings, "FUNCTION": re.sub(r"[^\w-]", "_", name)}
+
+
+class ReadmeOnKafka(ReadmeConsumer, OnKafka):
+    pass
+
+
+class ReadmeOnRabbitMq(ReadmeConsumer, OnRabbitMq):
+    pass
+
+
+class ReadmeOnSqs(ReadmeConsumer, OnSqs):
+    pass
+
+
 SERVICES = {
     "readme-uploads":       OnSqlite("readme-app", "upload photos", "print"),
     "readme-messages":      OnSqlite("readme-app", "message orders", "ship", traits="", batch=10),
     "readme-jobs":          OnSqlite("readme-jobs", "job mail", "mail"),
     "readme-jobs-postgres": OnPostgres("readme-jobs", "mail"),
-    "readme-consume":       OnKafka("readme-consume", 8, "consumer kafka"),
+    "readme-kafka":         ReadmeOnKafka("readme-consume", "kafka"),
+    "readme-rabbitmq":      ReadmeOnRabbitMq("readme-consume", "rabbitmq"),
+    "readme-sqs":           ReadmeOnSqs("readme-consume", "sqs"),
+    "bare-kafka":           ReadmeOnKafka("bare-consume", "kafka"),
+    "bare-rabbitmq":        ReadmeOnRabbitMq("bare-consume", "rabbitmq"),
+    "bare-sqs":             ReadmeOnSqs("bare-consume", "sqs"),
     "guide-webhook":        OnSqlite("webhook", "job webhook", "webhook"),
     "guide-outbox":         WithOutbox("outbox", "ship"),
     "guide-kafka":          OnKafka("shipping", 64, "consumer kafka"),
@@ -155,4 +198,7 @@ SERVICES = {
 UNAFFECTED = {
     "readme-messages/full": "a few messages fit into the space that SQLite has reserved",
     "readme-jobs-postgres/full": "the imitation refuses only the sender, which is another process",
+    "bare-rabbitmq/full": "a consumer without dead letters publishes nothing",
+    "bare-rabbitmq/read-only": "a consumer without dead letters publishes nothing",
+    **{f"bare-{broker}/bad-series": "its bad records would wait for a new release, as in bad-producer" for broker in ("kafka", "rabbitmq", "sqs")},
 }

@@ -139,8 +139,8 @@ class Kafka(Source):
         self.cluster.move_all_to(2)
 
     def set_full(self, _cell: Cell, is_on: bool) -> None:
-        """The full disk has a consumer's dead letters, or a mapping's offsets. A coordinator reports it as NOT_COORDINATOR."""
-        if not self.is_consumer:
+        """The full disk has a consumer's dead letters, or else the offsets. A coordinator reports it as NOT_COORDINATOR."""
+        if not self.is_consumer or not self.has_dead_letters:
             self.cluster.refuse_commits(kafka_client.NOT_COORDINATOR, is_on)
             return
         if is_on:
@@ -215,15 +215,9 @@ class RabbitMq(Source):
             return {"CONSUME": uri, "NAME": self.name, "DEAD_LETTERS": self.dead}
         return queue_mapping(uri, self.name)
 
-    def wait_for_worker(self, cell: Cell) -> None:
-        """A stream's subscription begins at its end, so the first probes may be skipped."""
-        numbers = itertools.count()
-
-        def probe() -> list[str]:
-            self.publish(f"item-probe-{next(numbers)}")
-            return cell.ledger.texts("end")
-
-        cell.require("the subscription", probe)
+    def replace_queue(self, arguments: dict[str, object]) -> None:
+        self.channel.queue_delete(self.name)
+        self.channel.queue_declare(self.name, durable=True, arguments=arguments)
 
     def publish(self, item: str) -> None:
         self.publisher.basic_publish("", self.name, item)

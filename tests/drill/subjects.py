@@ -49,6 +49,9 @@ class Subject:
     stream = PLAIN_STREAM      # the kinds of items, which work.h describes
     most_held = 8      # the items that an incident may hold at once, if they run in parallel
     listing = ""       # the service in listings.py that runs instead of worker.c
+    has_all_incidents = True      # or else only those with `services=True`
+    has_dead_letters = True
+    timeout_s = 0      # of its handler, if TIMEOUT_S cannot set it
     settings: dict[str, str] = {}
     proxy: Proxy
 
@@ -58,9 +61,6 @@ class Subject:
 
     def start_worker(self, name: str, settings: dict[str, str], ledger: Timeline) -> Worker:
         return Worker(name, settings, ledger, f"{os.environ['BUILD']}/tests/drill/worker")
-
-    def wait_for_worker(self, cell: Cell) -> None:
-        """Return when the worker will get an item that is sent."""
 
     def send(self, cell: Cell, item: str, key: str) -> None:
         cell.worker.tell(f"send {item} {key}")

@@ -8,9 +8,10 @@
  *   late           it takes three seconds (in worker.c, a function with a short timeout, which it ignores)
  *   bad            it fails
  *   bad_slowly     it fails after three seconds
+ *   invalid        it gets no_retry while the file "invalid" exists (only in the C++ services of listings.py)
  *   flaky          its first attempt fails
  *   stuck          it fails while the file "stuck" exists
- *   snoozing       it snoozes while the file "snooze" exists (only in worker.c)
+ *   snoozing       it snoozes while the file "snooze" exists (not in the C services of listings.py)
  *   crashing       it kills the process while the file "crash" exists
  *   bad_crashing_3000ms  it does so after that time
  *   stalling       it ignores its timeout while the file "stall" exists (in worker.c, a function with a short timeout)
