@@ -9,6 +9,9 @@
  * li_invocation_no_retry, or its last attempt if you limit them, a record goes to the dead-letter destination. Without
  * one, or while that fails, the record waits, and li_engine_check_backends fails.
  *
+ * On RabbitMQ, a message moves unrun at its 15th delivery, before a quorum queue would delete it. It goes to the
+ * dead-letter destination, or else to the queue NAME-dead.
+ *
  * When 20 different records have failed without a success between them, the circuit breaker opens. The consumer then
  * makes at most ten calls a second, until a record succeeds.
  *
@@ -38,8 +41,8 @@ typedef li_status (*li_dead_letter_handler)(void *user, const li_batch_record *r
 
 /* With LI_CONSUME_CIRCUIT_BREAKER, failures use no attempts while the circuit breaker is open.
  *
- * With LI_CONSUME_QUEUE_DEAD_LETTERS, a message that has no attempts left goes to its queue's own dead-letter exchange or
- * redrive policy. It replaces dead_letters. RabbitMQ drops the message if the queue has no such exchange.
+ * With LI_CONSUME_QUEUE_DEAD_LETTERS, a message that has no attempts left is left to its queue's redrive policy. On
+ * RabbitMQ, it goes to the queue NAME-dead, which the consumer declares unless it exists. It replaces dead_letters.
  *
  * With LI_CONSUME_IN_ORDER, all records of a partition or queue run in order, as if they had one key.
  *

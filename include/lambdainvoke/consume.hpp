@@ -384,7 +384,7 @@ class consume_options
         on_dead_letter_ = std::move(receiver);
         return *this;
     }
-    /* Use the queue's own redrive policy or dead-letter exchange instead (LI_CONSUME_QUEUE_DEAD_LETTERS). */
+    /* Use the queue's redrive policy instead, or NAME-dead on RabbitMQ (LI_CONSUME_QUEUE_DEAD_LETTERS). */
     consume_options &queue_dead_letters() noexcept
     {
         options_.flags |= LI_CONSUME_QUEUE_DEAD_LETTERS;

@@ -259,7 +259,7 @@ typedef struct lii_task_call {
     lii_task **tasks; /* loan.n of them, with room for a full batch */
     const li_item **items;
     atomic_int is_late; /* its handler outlasts the timeout, and its attempt goes on */
-    int is_repeated;       /* the explorer delivers them a second time, which has no results */
+    int is_repeated;    /* the explorer delivers them a second time, which has no results */
 } lii_task_call;
 
 void lii_call_lend(lii_task_call *call, lii_task *first);
