@@ -2,6 +2,7 @@
  * argument is the name of a case. Without one, it lists them. */
 #define WAIT_SECONDS 200 /* all cases share one broker, and some wait for its timeouts */
 
+#include <fcntl.h>
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
@@ -203,6 +204,121 @@ START_TEST(recreated_topic_is_committed)
     WAIT_UNTIL(member_progress(&a).position == 200);
     ck_assert_int_eq(committed_of(there.servers, topic, topic, 0), 200);
     ck_assert_int_eq(watch.n_handled, 1200);
+}
+END_TEST
+
+enum { NEW_SIZE = 20 };
+
+static atomic_int n_new; /* the different records of that size that have run */
+
+static int32_t count_value(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    static atomic_int has_run[300];
+
+    (void)invocation;
+    (void)user;
+    watch.n_handled++;
+    if (record->value.len == NEW_SIZE && !atomic_exchange(&has_run[strtol(record->position.ptr, NULL, 10)], 1))
+        n_new++;
+    return LI_DONE;
+}
+
+static void consume_values(void)
+{
+    li_consume_options options = { .size = sizeof options, .group = topic };
+    char where[400];
+
+    snprintf(where, sizeof where, "kafka://%s", there.servers);
+    ck_assert_int_eq(li_consume(a.engine, li_part_kafka(), where, topic, count_value, &options, NULL, NULL), LI_OK);
+}
+
+/* A consumer has read 100 records when its topic is replaced by one that has 300. Returns 0 if the case is skipped. */
+static int replace_by_longer_topic(void)
+{
+    rd_kafka_DeleteTopic_t *old = rd_kafka_DeleteTopic_new(topic);
+    rd_kafka_t *producer = producer_new(there.servers); /* a client remembers a deleted topic */
+
+    if (rd_kafka_version() < 0x020300ff) {
+        puts("skipped: librdkafka gives the ID of a topic only from 2.3 on");
+        return 0;
+    }
+    create_topic(topic, 1);
+    send_to_each(1, 100, 10);
+    consume_values();
+    WAIT_UNTIL(member_progress(&a).position == 100);
+    rd_kafka_DeleteTopics(there.producer, &old, 1, NULL, results);
+    rd_kafka_DeleteTopic_destroy(old);
+    await_result();
+    create_topic(topic, 1);
+    produce_many(producer, topic, 0, 300, NEW_SIZE);
+    rd_kafka_destroy(producer);
+    return 1;
+}
+
+START_TEST(recreated_topic_is_read_from_its_start)
+{
+    if (!replace_by_longer_topic())
+        return;
+    WAIT_UNTIL(n_new == 300);
+    WAIT_UNTIL(committed_of(there.servers, topic, topic, 0) == 300);
+}
+END_TEST
+
+START_TEST(recreated_topic_is_read_from_its_start_after_a_stop)
+{
+    if (!replace_by_longer_topic())
+        return;
+    WAIT_UNTIL(n_new > 0);
+    member_stop(&a);
+    prepare(&a);
+    consume_values();
+    WAIT_UNTIL(n_new == 300);
+}
+END_TEST
+
+/* Changes one bit of "pays 100" in the broker's file, or changes it back. */
+static void flip_bit(void)
+{
+    static char segment[65536];
+    char path[600];
+    char *at;
+    int fd;
+
+    snprintf(path, sizeof path, "%s/%s-0/00000000000000000000.log", getenv("KAFKA_DATA"), topic);
+    fd = open(path, O_RDWR);
+    ck_assert_int_gt(read(fd, segment, sizeof segment), 0);
+    at = memmem(segment, sizeof segment, "pays ", 5);
+    ck_assert_ptr_nonnull(at);
+    at[5] ^= 8;
+    ck_assert_int_eq(pwrite(fd, at + 5, 1, at + 5 - segment), 1);
+    close(fd);
+}
+
+START_TEST(damaged_batch_stops_its_partition_until_it_is_repaired)
+{
+    char value[300];
+
+    if (!getenv("KAFKA_DATA")) {
+        puts("skipped: KAFKA_DATA does not name the broker's log.dirs");
+        return;
+    }
+    snprintf(value, sizeof value, "%-250s", "pays 100");
+    create_topic(topic, 2);
+    send_to_each(2, 10, 10);
+    send_text(value);
+    send_to_each(1, 10, 200);
+    flip_bit();
+    consume_values();
+    WAIT_UNTIL(member_health_has(&a, "damaged batch"));
+    produce_many(there.producer, topic, 1, 10, 10);
+    WAIT_UNTIL(member_progress(&a).position >= 30);
+    poll(NULL, 0, 7000); /* it tries again meanwhile */
+    ck_assert(member_health_has(&a, "damaged batch"));
+    ck_assert_int_eq(watch.n_handled, 30);
+    flip_bit();
+    WAIT_UNTIL(member_progress(&a).position == 41);
+    ck_assert_int_eq(watch.n_handled, 41);
+    WAIT_UNTIL(li_engine_check_backends(a.engine, NULL) == LI_OK);
 }
 END_TEST
 
@@ -527,6 +643,30 @@ START_TEST(dead_letters_of_a_consumer_wait_for_their_topic_and_are_unchanged)
 }
 END_TEST
 
+START_TEST(dead_letter_at_the_size_limit_has_no_added_headers)
+{
+    enum { SIZE = 1048500 }; /* the default max.message.bytes is 1048588 */
+    rd_kafka_conf_t *conf = rd_kafka_conf_dup(rd_kafka_conf(there.producer));
+    char *value = calloc(1, SIZE + 1);
+    uint32_t state = 1;
+
+    for (size_t i = 0; i < SIZE; i++) { /* it cannot be compressed */
+        state = state * 1664525 + 1013904223;
+        value[i] = (char)(1 + (state >> 16) % 255);
+    }
+    create_topic(topic, 1);
+    create_topic(dead_topic, 1);
+    rd_kafka_conf_set(conf, "message.max.bytes", "2000000", NULL, 0);
+    there.producer = rd_kafka_new(RD_KAFKA_PRODUCER, conf, NULL, 0);
+    send_text(value);
+    free(value);
+    ck_assert_int_eq(current_end(topic), 1);
+    consume(there.servers, "", topic, dead_topic);
+    WAIT_UNTIL(member_progress(&a).position == 1 || watch_has(watch.log, "its dead letter was not taken"));
+    ck_assert_int_eq(current_end(dead_topic), 1);
+}
+END_TEST
+
 START_TEST(consumer_from_latest_commits_its_start)
 {
     create_topic(topic, 1);
@@ -810,6 +950,10 @@ int main(int argc, char **argv)
                                  endless_rebalance_is_unhealthy,
                                  idle_consumer_stays_in_its_group,
                                  recreated_topic_is_committed,
+                                 recreated_topic_is_read_from_its_start,
+                                 recreated_topic_is_read_from_its_start_after_a_stop,
+                                 damaged_batch_stops_its_partition_until_it_is_repaired,
+                                 dead_letter_at_the_size_limit_has_no_added_headers,
                                  transaction_markers_are_committed,
                                  deleted_records_are_counted,
                                  latest_ignores_a_record_from_the_future,

@@ -8,7 +8,7 @@
 #include "base/list.h"
 #include "connector/kafka/kafka.h"
 
-enum { TAKEN_MOST = 100000 };
+enum { TAKEN_MOST = 100000, DAMAGE_RETRY_MS = 5000 };
 enum { BRISK_MS = 500, PATIENCE_MS = 2000, PATIENCE_EACH_MS = 200, PATIENCE_MOST_MS = 30000 };
 
 static size_t size_of(const lii_kafka_record *r)
@@ -55,6 +55,24 @@ static void set_paused(lii_kafka *k, lii_kafka_lane *lane, int is_paused)
     k->buffer.moved = k->buffer.queue_size; /* the next fill wakes the fetchers */
 }
 
+/* librdkafka discards the messages that it has fetched before. */
+static void seek(const lii_kafka *k, const lii_kafka_lane *lane, int64_t offset)
+{
+    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
+
+    rd_kafka_topic_partition_list_add(list, lane->topic->name, lane->partition)->offset = offset;
+    rd_kafka_error_destroy(rd_kafka_seek_partitions(k->client, list, 0));
+    rd_kafka_topic_partition_list_destroy(list);
+}
+
+/* Another leader may have an intact copy of the damaged batch, or the batch may have been deleted. */
+static void retry_damaged(lii_kafka *k, lii_kafka_lane *lane)
+{
+    lane->damage.retry_ms = 0;
+    set_paused(k, lane, 0);
+    seek(k, lane, lane->expected >= 0 ? lane->expected : lane->damage.offset);
+}
+
 /* The handlers are fast if they take a quarter of librdkafka's queue in BRISK_MS. */
 static void note_consumed(lii_kafka_buffer *b, size_t bytes)
 {
@@ -93,7 +111,9 @@ void lii_kafka_buffer_review(lii_kafka *k)
     uint64_t now_ms = lii_kafka_real_ms();
 
     for (lii_kafka_lane *lane = k->lanes; lane; lane = lane->next) {
-        if (lane->until_ms || lane->unfetched || lane->end <= lane->expected) {
+        if (!lane->until_ms && lane->damage.retry_ms != 0 && lane->damage.retry_ms <= now_ms)
+            retry_damaged(k, lane);
+        if (lane->until_ms || lane->unfetched || lane->damage.err || lane->end <= lane->expected) {
             note_fed(k, lane, now_ms);
         } else if (!lane->is_starved && now_ms >= lane->fed_ms + patience_ms(k)) {
             lane->is_starved = 1;
@@ -132,9 +152,8 @@ static void report_deleted(const lii_kafka *k, const lii_kafka_lane *lane, int64
 /* The held records from this offset on are of the old log, so their offsets must not be committed. */
 static void start_over(lii_kafka *k, lii_kafka_lane *lane, int64_t offset)
 {
-    lii_kafka_report(k->host, LI_SOURCE_WARNING, lane, 0,
-                     "the offset has gone back from %lld to %lld, because the topic was recreated or truncated",
-                     (long long)lane->expected, (long long)offset);
+    if (offset == 0)
+        lane->rewound_ms = lii_kafka_real_ms();
     for (lii_kafka_record *r = lane->first; r; r = r->next) {
         if (r->resume_at < offset)
             continue;
@@ -150,6 +169,9 @@ static void start_over(lii_kafka *k, lii_kafka_lane *lane, int64_t offset)
 static void move_to(lii_kafka *k, lii_kafka_lane *lane, int64_t offset)
 {
     if (offset < lane->expected) {
+        lii_kafka_report(k->host, LI_SOURCE_WARNING, lane, 0,
+                         "the offset has gone back from %lld to %lld, because the topic was recreated or truncated",
+                         (long long)lane->expected, (long long)offset);
         start_over(k, lane, offset);
     } else if (lane->expected >= 0 && offset > lane->expected) {
         report_deleted(k, lane, offset);
@@ -211,19 +233,30 @@ static int add_record(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *m,
  * seek makes it report the partition's end again. */
 static void note_denied(const lii_kafka *k, lii_kafka_lane *lane)
 {
-    rd_kafka_topic_partition_list_t *list;
-    rd_kafka_error_t *error;
-
     if (!lane || lane->is_denied)
         return;
     lane->is_denied = 1;
-    if (lane->until_ms || lane->expected < 0)
-        return;
-    list = rd_kafka_topic_partition_list_new(1);
-    rd_kafka_topic_partition_list_add(list, lane->topic->name, lane->partition)->offset = lane->expected;
-    error = rd_kafka_seek_partitions(k->client, list, 0);
-    rd_kafka_error_destroy(error);
-    rd_kafka_topic_partition_list_destroy(list);
+    if (!lane->until_ms && lane->expected >= 0)
+        seek(k, lane, lane->expected);
+}
+
+/* These stand for a wrong checksum, a failed decompression, and an unknown format or codec. */
+static int is_damage(rd_kafka_resp_err_t err)
+{
+    return err == RD_KAFKA_RESP_ERR__BAD_MSG || err == RD_KAFKA_RESP_ERR__BAD_COMPRESSION ||
+           err == RD_KAFKA_RESP_ERR__NOT_IMPLEMENTED;
+}
+
+/* librdkafka would skip the batch, or misread what follows it and go on at a wrong offset. */
+static void note_damage(lii_kafka *k, lii_kafka_lane *lane, const rd_kafka_message_t *m, uint64_t now_ms)
+{
+    if (!lane->damage.err)
+        lii_kafka_report(k->host, LI_SOURCE_WARNING, lane, 0, "the partition stops before a damaged batch: %s",
+                         rd_kafka_message_errstr(m));
+    lane->damage.err = m->err;
+    lane->damage.offset = m->offset;
+    lane->damage.retry_ms = now_ms + DAMAGE_RETRY_MS;
+    set_paused(k, lane, 1);
 }
 
 /* Returns 0 if the message has to wait. */
@@ -232,6 +265,12 @@ static int take_message(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *
     int is_end = m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
     lii_resume_fate fate;
 
+    if (lane && lane->damage.retry_ms != 0)
+        return 1;
+    if (lane && !lane->until_ms && is_damage(m->err)) {
+        note_damage(k, lane, m, now_ms);
+        return 1;
+    }
     if (m->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
         note_denied(k, lane);
     if (m->err && lii_kafka_spares_other_topics(k, m->err)) {
@@ -246,6 +285,7 @@ static int take_message(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_message_t *
         return 1;
     note_fed(k, lane, now_ms);
     lane->is_denied = 0;
+    lane->damage.err = RD_KAFKA_RESP_ERR_NO_ERROR;
     if (!is_end && is_repeated(lane, m))
         return 1;
     fate = lii_kafka_resume_judge(k, lane, m);
@@ -346,7 +386,7 @@ size_t lii_kafka_buffer_fetch(lii_kafka *k, lii_kafka_lane *lane, li_item *items
     if (k->metadata && max == 1 && lane->unfetched)
         separate_next(k, lane);
     n = lend_records(k, lane, items, max);
-    if (lane->is_paused && lane->bytes <= limit_of(k) / 4)
+    if (lane->is_paused && lane->damage.retry_ms == 0 && lane->bytes <= limit_of(k) / 4)
         set_paused(k, lane, 0);
     if (n > 0)
         lii_kafka_buffer_fill(k, NULL);
@@ -412,16 +452,40 @@ void lii_kafka_buffer_finish(lii_kafka *k, lii_kafka_lane *lane, int64_t last)
         release_before(k, lane, r->next);
 }
 
+static void discard_head(lii_kafka *k, const lii_kafka_lane *lane)
+{
+    lii_kafka_buffer *b = &k->buffer;
+
+    if (!b->head || lane_of_message(k, b->head) != lane)
+        return;
+    rd_kafka_message_destroy(b->head);
+    b->head = NULL;
+}
+
+/* The held records still run, because they may be of the old topic. resume.c repeats the seek if it has no effect. */
+void lii_kafka_buffer_restart(lii_kafka *k, lii_kafka_lane *lane)
+{
+    discard_head(k, lane);
+    lii_kafka_resume_end(k, lane);
+    start_over(k, lane, 0);
+    lane->expected = 0;
+    lane->last_timestamp = INT64_MIN;
+    lane->progress.doubted = 0;
+    lane->progress.n_seeks = 1;
+    if (lane->damage.retry_ms != 0)
+        retry_damaged(k, lane);
+    else
+        seek(k, lane, 0);
+    k->host->post_event(k->host->host, LI_SOURCE_READY, NULL, 0);
+}
+
 /* librdkafka would keep the partition paused in its next assignment. */
 void lii_kafka_buffer_clear(lii_kafka *k, lii_kafka_lane *lane)
 {
     lii_kafka_buffer *b = &k->buffer;
-    const lii_kafka_lane *waiting = b->head ? lane_of_message(k, b->head) : NULL;
 
-    if (waiting && waiting == lane) {
-        rd_kafka_message_destroy(b->head);
-        b->head = NULL;
-    }
+    discard_head(k, lane);
+    memset(&lane->damage, 0, sizeof lane->damage);
     if (lane->is_paused && !k->is_closing)
         set_paused(k, lane, 0);
     release_before(k, lane, NULL);

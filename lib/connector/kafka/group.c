@@ -90,15 +90,23 @@ static void sort_lanes(lii_kafka *k)
     *link = NULL;
 }
 
-static void open_lane(lii_kafka *k, lii_kafka_lane *lane, int64_t start, const rd_kafka_topic_partition_t *committed)
+/* It may change the offset of found, at which librdkafka begins. */
+static void open_lane(lii_kafka *k, rd_kafka_topic_partition_t *found, const rd_kafka_topic_partition_t *committed)
 {
+    lii_kafka_lane *lane = lii_kafka_lane_for(k, found);
+    int is_recreated = lii_kafka_topic_ids_distrust(lane);
     rd_kafka_queue_t *own = rd_kafka_queue_get_partition(k->client, lane->topic->name, lane->partition);
 
     lii_kafka_buffer_clear(k, lane);
-    lane->expected = start < 0 ? -1 : start;
+    if (is_recreated)
+        found->offset = 0;
+    lane->topic_id = lane->topic->id.current;
+    lane->expected = found->offset < 0 ? -1 : found->offset;
     lane->finished = lane->expected;
     lane->committed = committed->offset < 0 ? -1 : committed->offset;
     lii_kafka_resume_begin(k, lane, committed);
+    if (is_recreated)
+        lii_kafka_resume_end(k, lane);
     lane->end = -1;
     lii_owed_clear(&lane->owed);
     lane->last_timestamp = INT64_MIN;
@@ -175,8 +183,7 @@ static void assign_found(lii_kafka *k)
     sort_lanes(k);
     lii_kafka_take_commits(k);
     for (int i = 0; i < found->cnt; i++)
-        open_lane(k, lii_kafka_lane_for(k, &found->elems[i]), found->elems[i].offset,
-                  &k->start_offset.committed->elems[i]);
+        open_lane(k, &found->elems[i], &k->start_offset.committed->elems[i]);
     assign(k, found);
     lii_kafka_start_offset_end(k);
     lii_kafka_lag_follow(k);
@@ -368,6 +375,7 @@ void lii_kafka_serve(lii_kafka *k)
         lii_kafka_buffer_review(k);
         lii_kafka_commit_retry_refused(k);
     }
+    lii_kafka_topic_ids_check(k);
     take_all_news(k);
     if (lii_kafka_start_offset_poll(k))
         assign_found(k);
@@ -542,6 +550,7 @@ void lii_kafka_leave(lii_kafka *k)
     rd_kafka_queue_cb_event_enable(k->commits, NULL, NULL);
     rd_kafka_queue_cb_event_enable(k->buffer.queue, NULL, NULL);
     lii_kafka_start_offset_stop(k);
+    lii_kafka_topic_ids_end(k);
     if (lii_kafka_start_offset_poll(k))
         assign_found(k);
     if (k->start_offset.partitions)

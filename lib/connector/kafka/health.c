@@ -1,11 +1,19 @@
 /* health.c - tells the mapping what is wrong with its consumer, in AWS's words (ESM-20, 148). An error of librdkafka comes first.
- * Without one, the mapping shows a concern: a topic of a list or a partition that cannot be read, a rebalance that does not
- * end, commits that do not succeed, or an on-failure topic that cannot be used. */
+ * Without one, the mapping shows a concern: a damaged batch, a topic of a list or a partition that cannot be read, a
+ * rebalance that does not end, commits that do not succeed, or an on-failure topic that cannot be used. */
 #include <stdio.h>
 
 #include "connector/kafka/kafka.h"
 
-enum { CONCERN_NONE, CONCERN_TOPIC, CONCERN_REBALANCE, CONCERN_PARTITION, CONCERN_COMMIT, CONCERN_DEAD_TOPIC };
+enum {
+    CONCERN_NONE,
+    CONCERN_DAMAGE,
+    CONCERN_TOPIC,
+    CONCERN_REBALANCE,
+    CONCERN_PARTITION,
+    CONCERN_COMMIT,
+    CONCERN_DEAD_TOPIC
+};
 
 /* librdkafka has no code of its own for a client certificate that the broker refuses. */
 #define CERTIFICATE_REFUSED RD_KAFKA_RESP_ERR__BEGIN
@@ -55,12 +63,27 @@ static const lii_kafka_lane *find_unreadable(const lii_kafka *k)
     return NULL;
 }
 
+static const lii_kafka_lane *find_damaged(const lii_kafka *k)
+{
+    for (const lii_kafka_lane *lane = k->lanes; lane; lane = lane->next)
+        if (lane->damage.err)
+            return lane;
+    return NULL;
+}
+
 static void show_concern(const lii_kafka *k)
 {
     const lii_kafka_lane *unreadable = k->concern == CONCERN_PARTITION ? find_unreadable(k) : NULL;
+    const lii_kafka_lane *damaged = find_damaged(k);
     char text[600];
 
-    if (k->concern == CONCERN_TOPIC) {
+    if (damaged) {
+        snprintf(
+            text, sizeof text,
+            "PROBLEM: The partition %s stops at offset %lld, where a batch is damaged (%s). Make an intact replica its leader, or move the group's offset past that batch.",
+            damaged->id, (long long)damaged->damage.offset, rd_kafka_err2str(damaged->damage.err));
+        k->host->state(k->host->host, LI_E_IO, "a Kafka partition has a damaged batch", text);
+    } else if (k->concern == CONCERN_TOPIC) {
         lii_kafka_topic_check_show(k);
     } else if (k->concern == CONCERN_REBALANCE) {
         snprintf(
@@ -188,7 +211,9 @@ void lii_kafka_check_health(lii_kafka *k)
     int32_t concern = CONCERN_NONE;
 
     track_commits(k);
-    if (k->subscription.n_failing > 0)
+    if (find_damaged(k))
+        concern = CONCERN_DAMAGE;
+    else if (k->subscription.n_failing > 0)
         concern = CONCERN_TOPIC;
     else if (is_rebalance_stuck)
         concern = CONCERN_REBALANCE;

@@ -41,6 +41,11 @@ typedef struct lii_kafka_topic {
     size_t n_partitions; /* the length of by_partition */
     int32_t n_old;       /* its number of partitions when the mapping began; 0: unknown. Only start_offset.c uses it */
     rd_kafka_resp_err_t err; /* why this topic of a list cannot be read */
+    struct {
+        int64_t current, previous; /* half of the UUID; 0: unknown */
+        uint64_t seen_ms;          /* when the request was sent that has last returned current, by lii_kafka_real_ms */
+        uint64_t distrusted_ms;    /* until then, the group's offsets may be those of the previous topic */
+    } id;                          /* topic_id.c */
     char name[LII_KAFKA_TOPIC_MOST + 1];
 } lii_kafka_topic;
 
@@ -159,6 +164,13 @@ typedef struct lii_kafka_lane {
     uint64_t fed_ms;        /* when it last had all the records that it needed, by lii_kafka_real_ms */
     uint64_t until_ms;      /* the deadline of its revocation; 0: it is ours */
     lii_owed owed;          /* its end or a record, since a lookup of the end has failed */
+    uint64_t rewound_ms;    /* when it last went back to offset 0, by lii_kafka_real_ms; 0: never */
+    int64_t topic_id;       /* of the topic in which this process has last read it */
+    struct {
+        rd_kafka_resp_err_t err; /* 0: the next batch is not known to be damaged */
+        int64_t offset;
+        uint64_t retry_ms; /* it is paused until then, by lii_kafka_real_ms; 0: it is being read again */
+    } damage;
     lii_kafka_progress progress;
     rd_kafka_resp_err_t lookup_err;
     int32_t n_committing;        /* the commits under way that include it */
@@ -236,6 +248,11 @@ typedef struct lii_kafka {
     char position[24];      /* for li_source_backlog */
     rd_kafka_topic_partition_list_t *leaving; /* the partitions that are being revoked; NULL: none */
     lii_kafka_start_offset start_offset;
+    struct {
+        rd_kafka_queue_t *results; /* NULL until the client's first request */
+        uint64_t asked_ms;         /* by lii_kafka_real_ms */
+        int32_t is_asking;
+    } ids;                   /* topic_id.c */
     lii_metadata *metadata;  /* of li_consume: the one that is being written; otherwise NULL */
     int32_t is_held;         /* that consumer is paused or stopping */
     int32_t has_changes;     /* for its next commit, in this turn */
@@ -284,6 +301,11 @@ void lii_kafka_topic_check_doubt(lii_kafka_topic_check *check); /* librdkafka ha
 void lii_kafka_topic_check_run(lii_kafka_topic_check *check, rd_kafka_t *client, int wait_ms);
 int lii_kafka_topic_check_update(lii_kafka *k); /* returns 1 if the error of a topic has changed */
 void lii_kafka_topic_check_show(const lii_kafka *k);
+
+/* ---- topic_id.c */
+void lii_kafka_topic_ids_check(lii_kafka *k);                 /* does not wait */
+void lii_kafka_topic_ids_end(lii_kafka *k);                   /* before the client's last commit */
+int lii_kafka_topic_ids_distrust(const lii_kafka_lane *lane); /* 1: it starts at 0, whatever the group's offset is */
 
 /* ---- settings.c */
 void lii_kafka_configure_consumer(lii_kafka *k, const li_kafka_options *options); /* the defaults of li_consume */
@@ -395,6 +417,7 @@ void lii_kafka_buffer_rewind(lii_kafka *k, lii_kafka_lane *lane,
 void lii_kafka_buffer_finish(lii_kafka *k, lii_kafka_lane *lane, int64_t last);
 void lii_kafka_buffer_remove(lii_kafka *k, lii_kafka_lane *lane, lii_kafka_record *fetched);
 void lii_kafka_buffer_remove_last(lii_kafka *k, lii_kafka_lane *lane); /* which is not fetched */
+void lii_kafka_buffer_restart(lii_kafka *k, lii_kafka_lane *lane);     /* at offset 0 of a recreated topic */
 void lii_kafka_buffer_clear(lii_kafka *k, lii_kafka_lane *lane);
 void lii_kafka_buffer_review(lii_kafka *k); /* about once a second */
 

@@ -44,11 +44,20 @@ static const char *given(const li_kafka_options *o, const char *name)
     return value;
 }
 
+/* Before 2.0, librdkafka does not compare a broker's certificate with its host name by default. */
+static rd_kafka_conf_t *conf_new(void)
+{
+    rd_kafka_conf_t *conf = rd_kafka_conf_new();
+
+    lii_kafka_set(conf, "ssl.endpoint.identification.algorithm", "https", NULL);
+    return conf;
+}
+
 /* Base64 makes a dead letter a third larger than its record, and gzip undoes that. A broker checks the compressed size.
  * It accepts or refuses a batch as a whole, so each letter has its own. Their requests do not wait for each other. */
 rd_kafka_conf_t *lii_kafka_producer_conf_new(void)
 {
-    rd_kafka_conf_t *conf = rd_kafka_conf_new();
+    rd_kafka_conf_t *conf = conf_new();
 
     lii_kafka_set(conf, "message.max.bytes", "1000000000", NULL);
     lii_kafka_set(conf, "compression.codec", "gzip", NULL);
@@ -60,16 +69,13 @@ rd_kafka_conf_t *lii_kafka_producer_conf_new(void)
 static rd_kafka_conf_t *consumer_conf_new(int is_classic)
 {
     static const char *const defaults[][2] = {
-        { "enable.auto.commit", "false" },
-        { "enable.auto.offset.store", "false" },
-        { "enable.partition.eof", "true" },
-        { "auto.offset.reset", "earliest" },
-        { "max.poll.interval.ms", "900000" },
-        { "statistics.interval.ms", "60000" },
-        { queue_setting, "8192" },
+        { "enable.auto.commit", "false" },     { "enable.auto.offset.store", "false" },
+        { "enable.partition.eof", "true" },    { "check.crcs", "true" },
+        { "auto.offset.reset", "earliest" },   { "max.poll.interval.ms", "900000" },
+        { "statistics.interval.ms", "60000" }, { queue_setting, "8192" },
         { "fetch.queue.backoff.ms", "10" }, /* unknown before librdkafka 2.2 */
     };
-    rd_kafka_conf_t *conf = rd_kafka_conf_new();
+    rd_kafka_conf_t *conf = conf_new();
 
     rd_kafka_conf_set_events(conf, RD_KAFKA_EVENT_REBALANCE | RD_KAFKA_EVENT_ERROR | RD_KAFKA_EVENT_FETCH |
                                        RD_KAFKA_EVENT_STATS | RD_KAFKA_EVENT_OFFSET_COMMIT);

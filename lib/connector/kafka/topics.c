@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/error.h"
+#include "base/letter.h"
 #include "connector/kafka/kafka.h"
 
 enum { PURGE_MS = 5000, CHECK_MS = 1000, REFUSALS_MOST = 3 };
@@ -25,7 +26,10 @@ typedef struct delivery {
     void *user;
     char *error; /* li_record.error */
     size_t error_size;
+    const li_record *letter; /* of a consumer, while it can be sent again without the added headers; otherwise NULL */
 } delivery;
+
+static li_status produce(rd_kafka_t *client, const char *topic, const li_record *record, delivery *d, li_error *err);
 
 static li_status status_of(rd_kafka_resp_err_t err)
 {
@@ -44,6 +48,20 @@ static li_status status_of(rd_kafka_resp_err_t err)
     default:
         return LI_E_IO;
     }
+}
+
+/* A record that has just fitted its own topic has no room for more headers. Returns 1 if it is on its way again. */
+static int send_without_added_headers(rd_kafka_t *client, const rd_kafka_message_t *message)
+{
+    delivery *d = message->_private;
+    li_record plain;
+
+    if (message->err != RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE || !d->letter)
+        return 0;
+    plain = *d->letter;
+    plain.n_attributes = lii_letter_count_own(d->letter);
+    d->letter = NULL;
+    return produce(client, rd_kafka_topic_name(message->rkt), &plain, d, NULL) == LI_OK;
 }
 
 static void deliver(const lii_kafka_producer *p, const rd_kafka_message_t *message)
@@ -68,9 +86,9 @@ static void on_event(rd_kafka_t *client, rd_kafka_event_t *event, void *user)
     lii_kafka_producer *p = ((lii_kafka_client *)user)->user;
     const rd_kafka_message_t *message;
 
-    (void)client;
     while (rd_kafka_event_type(event) == RD_KAFKA_EVENT_DR && (message = rd_kafka_event_message_next(event)) != NULL)
-        deliver(p, message);
+        if (!send_without_added_headers(client, message))
+            deliver(p, message);
     if (rd_kafka_event_type(event) == RD_KAFKA_EVENT_ERROR &&
         rd_kafka_event_error(event) != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) {
         snprintf(p->last_error, sizeof p->last_error, "%s", rd_kafka_event_error_string(event));
@@ -287,7 +305,8 @@ li_status lii_kafka_topics_put(lii_kafka_topics *t, lii_kafka_producer *usual, c
     d = lii_alloc(&lii_malloc_allocator, sizeof *d);
     if (!d)
         return lii_no_memory(err, "a message");
-    *d = (delivery){ done, user, record->error, record->error_size };
+    *d =
+        (delivery){ done, user, record->error, record->error_size, record->kind == LI_RECORD_CONSUMED ? record : NULL };
     pthread_mutex_lock(&t->lock);
     p = producer_of_locked(t, record);
     if (!p)
