@@ -6,7 +6,7 @@
  * failure fails the whole batch. In a stored engine or a job queue, the messages that li_batch_each has finished
  * before the failure are acknowledged. The order of messages is not guaranteed.
  *
- * The mapping rejects a message at its sixth failure; this limit is fixed. It also rejects, with a warning, a message
+ * The mapping rejects a message at its seventh failure; this limit is fixed. It also rejects, with a warning, a message
  * that is too large for an event, or is neither text nor bytes. By default, the broker moves a rejected message to
  * ActiveMQ.DLQ if it is persistent, and deletes it otherwise.
  *

@@ -30,7 +30,7 @@ LACKS = {
     "destination": "it is no destination",
     "source":      "it has no mapping",
     "ordered":     "a mapping of an SQS queue does not wait for a single message",
-    "retries":     "an ActiveMQ mapping rejects a message at its sixth failure, and work goes on",
+    "retries":     "an ActiveMQ mapping rejects a message at its seventh failure, and work goes on",
     "consumer":    "only a consumer runs single records on all workers",
     "kafka":       "only Kafka has instance IDs, and metadata in its commits",
     "rabbitmq":    "only RabbitMQ has this type of queue",

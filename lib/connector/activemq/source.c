@@ -7,8 +7,8 @@
 #include "connector/activemq/activemq.h"
 #include "json/write.h"
 
-/* ActiveMQ leaves the redelivery limit to its clients. */
-enum { REDELIVERIES_MOST = 5 };
+/* ActiveMQ leaves the redelivery limit to its clients. This is Lambda's maximumRedeliveries. */
+enum { REDELIVERIES_MOST = 6 };
 
 static void activemq_close(void *self)
 {
@@ -253,7 +253,7 @@ static li_status activemq_settle(void *self, const li_source_lane *lane, const l
         lii_activemq_wake_locked(a);
     pthread_mutex_unlock(&a->shared.lock);
     for (i = 0; i < n_exhausted; i++)
-        lii_broker_report(&a->broker, LI_SOURCE_SKIPPED, "a message is rejected at its sixth failure");
+        lii_broker_report(&a->broker, LI_SOURCE_SKIPPED, "a message is rejected at its seventh failure");
     if (how == LI_SETTLE_RETRY) /* a fetch finds out when they go back: nothing else may be on its way */
         a->broker.host->post_event(a->broker.host->host, LI_SOURCE_READY, NULL, 0);
     if (status != LI_OK) /* the next connection gets them */

@@ -353,7 +353,7 @@ static int is_again(const li_item *item)
     return memmem(m->text.data, m->text.len, "\"redelivered\":true", 18) != NULL;
 }
 
-START_TEST(test_esm_122_esm_310_what_fails_comes_again_and_goes_to_the_dead_letter_queue_after_six_times)
+START_TEST(test_esm_122_esm_310_what_fails_comes_again_and_goes_to_the_dead_letter_queue_after_seven_times)
 {
     li_source *source = source_at(there.port);
     li_item items[10];
@@ -366,13 +366,13 @@ START_TEST(test_esm_122_esm_310_what_fails_comes_again_and_goes_to_the_dead_lett
     ck_assert_int_eq(source->ops->open(source->self, &h.host, NULL), LI_OK);
     heard_fetch(&h, source, &fetch, items);
     ck_assert_int_eq(h.status, LI_OK);
-    for (i = 0; i < 6; i++) {
+    for (i = 0; i < 7; i++) {
         while (fetch.n == 0)
             heard_fetch(&h, source, &fetch, items);
         ck_assert_int_eq(is_again(&items[0]), i > 0);
         settle(&h, source, &fetch, LI_SETTLE_RETRY);
-        ck_assert_int_eq(h.incident == LI_SOURCE_SKIPPED, i == 5);
-        if (i < 5)
+        ck_assert_int_eq(h.incident == LI_SOURCE_SKIPPED, i == 6);
+        if (i < 6)
             heard_fetch(&h, source, &fetch, items);
     }
     fake_put(&there, "two");
@@ -687,7 +687,7 @@ Suite *suite_activemq(void)
     tcase_add_test(t, test_esm_120_messages_that_are_neither_text_nor_bytes_are_left_out);
     tcase_add_test(t, test_esm_41_a_mapping_of_activemq_has_no_virtual_host);
     tcase_add_test(t, test_esm_121_a_queue_needs_a_host_and_a_name);
-    tcase_add_test(t, test_esm_122_esm_310_what_fails_comes_again_and_goes_to_the_dead_letter_queue_after_six_times);
+    tcase_add_test(t, test_esm_122_esm_310_what_fails_comes_again_and_goes_to_the_dead_letter_queue_after_seven_times);
     tcase_add_test(t, test_esm_123_esm_124_a_broker_has_one_batch_at_a_time_and_back_at_once_what_no_filter_wants);
     tcase_add_test(t, test_esm_312_a_message_is_released_if_untried_modified_if_it_failed_and_accepted_if_done);
     tcase_add_test(t, test_what_is_given_back_while_others_are_on_their_way_back_comes_again_behind_them);
