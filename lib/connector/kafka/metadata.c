@@ -185,7 +185,7 @@ static int read_gap(lii_metadata *m, metadata_reader *r)
 
     if (m->n_gaps == LII_GAPS_MOST || distance > m->last - previous || past / 64 > INT32_MAX)
         return 0;
-    m->gaps[m->n_gaps++] = (lii_gap){ previous + distance, key, { (uint32_t)(past / 64), past / 4 % 16, past % 4 } };
+    m->gaps[m->n_gaps++] = (lii_gap){ previous + distance, key, { (uint32_t)(past / 64), past / 4 % 16, past % 4, 0 } };
     return 1;
 }
 

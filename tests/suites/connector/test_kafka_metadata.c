@@ -34,7 +34,7 @@ static void make_partition(unsigned seed)
         records[i] = (lii_gap){ .offset = offset, .key = (uint32_t)key * 2654435761u };
         if (fails && seed % 5)
             records[i].past =
-                (lii_record_past){ (uint32_t)rand() % 300, (uint8_t)(rand() % 16), (uint8_t)(rand() % 4) };
+                (lii_record_past){ (uint32_t)rand() % 300, (uint8_t)(rand() % 16), (uint8_t)(rand() % 4), 0 };
         is_finished[i] = !fails && !is_blocked[key];
         is_blocked[key] = key != 0 && !is_finished[i];
     }
