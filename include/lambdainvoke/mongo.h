@@ -6,6 +6,13 @@
  * that token, the mapping is disabled, and its state gives the reason. If change streams are not enabled yet, the
  * mapping says so and keeps trying.
  *
+ * A mapping that starts at LI_POSITION_LATEST needs li_engine_options.store, because each restart would skip changes. To
+ * accept that, pass a store of li_store_memory_new. LI_POSITION_TRIM_HORIZON needs the action find on local.oplog.rs once
+ * the oplog has wrapped. Without it, the mapping says so and keeps trying.
+ *
+ * The server may scan the oplog for long before it finds a change. After socketTimeoutMS (default: 10 seconds), the
+ * mapping doubles that timeout while the server answers a ping, up to an hour. Freeing the engine waits for such a scan.
+ *
  * Invalid UTF-8 in a name or a string reaches the function as U+FFFD. A change is skipped if it is larger than 6 MB as
  * JSON, or has no JSON form. Both are logged with the document's key. To skip an event of more than 16 MB, the server
  * must have $bsonSize (MongoDB 4.4); otherwise the mapping shows the server's error.

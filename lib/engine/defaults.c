@@ -65,8 +65,14 @@ void lii_engine_set_job_defaults(li_engine *engine)
 
 void li_private_engine_imitate_lambda(li_engine *engine)
 {
+    engine->imitates_lambda = 1;
     if (engine->keeps_work)
         apply(engine, RECORDS);
+}
+
+int32_t li_private_engine_imitates_lambda(const li_engine *engine)
+{
+    return engine->imitates_lambda;
 }
 
 int lii_engine_keeps_work(const li_engine *engine)

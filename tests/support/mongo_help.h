@@ -30,6 +30,7 @@ typedef struct mongo {
     int cursors[1000], n_cursors;   /* where each stands */
     int lost_token; /* atomic: the change with this token was rolled back, so no stream resumes after it */
     int hides_log;
+    int scan_ms;     /* a stream that begins before the last change is opened only after this time */
     int truncations; /* this many reads of the oplog fail, because its oldest entry is deleted meanwhile */
     /* atomic, as cuts and n_watched: a code of the server's: every stream gets it; 0: none; -136: 136 in the sense of
      * CappedPositionLost */
@@ -138,6 +139,8 @@ static bson_t *mongo_watch(mongo *m, const bson_t *command)
     if (lost_token && m->cursors[m->n_cursors] == lost_token && bson_has_field(&stage, "resumeAfter"))
         return BCON_NEW("ok", BCON_DOUBLE(0), "errmsg", "cannot resume stream; the resume token was not found.", "code",
                         BCON_INT32(280));
+    if (m->cursors[m->n_cursors] < m->n)
+        poll(NULL, 0, m->scan_ms);
     ck_assert_int_lt(m->n_cursors, 999);
     return mongo_batch(m, m->n_cursors++, "firstBatch");
 }

@@ -54,6 +54,7 @@ LI_API void li_private_engine_await_code(li_engine *engine);
 /* Give a stored engine Lambda's rules. It still keeps failed events and waiting records. Call it right after
  * li_engine_new. */
 LI_API void li_private_engine_imitate_lambda(li_engine *engine);
+LI_API int32_t li_private_engine_imitates_lambda(const li_engine *engine); /* whether that was called */
 /* Whether the engine deletes work only on request, as a stored engine and a job queue do. */
 LI_API int32_t li_private_engine_keeps_work(const li_engine *engine);
 

@@ -8,6 +8,7 @@
 #include <lambdainvoke/source.h>
 
 #include "base/error.h"
+#include "base/private.h"
 
 /* A connector calls it first in its open, and may then read every member of the host. */
 static inline li_status lii_host_check(const li_source_host *host, li_error *err)
@@ -30,13 +31,22 @@ static inline void lii_host_report(const li_source_host *host, int32_t incident,
         host->report(host->host, incident, lane_id ? &lane : NULL, n, text);
 }
 
-/* For a stream whose checkpoints are in the engine's store. */
-static inline void lii_host_warn_if_unstored(const li_source_host *host)
+/* For a stream whose checkpoints are in the engine's store. Without one, each start at LATEST would skip records. Only the
+ * server allows that, because its mappings are gone after such a restart too. engine may be NULL. */
+static inline li_status lii_host_check_store(const li_source_host *host, const li_engine *engine, li_error *err)
 {
-    if (!host->is_stored)
-        lii_host_report(host, LI_SOURCE_WARNING, NULL, 0,
-                        "its position is only in memory, so a restart will skip or repeat records; "
-                        "set li_engine_options.store, or start lambdainvoked with --data");
+    int would_skip = host->from && host->from->kind == LI_POSITION_LATEST;
+
+    if (host->is_stored)
+        return LI_OK;
+    if (would_skip && engine && !li_private_engine_imitates_lambda(engine))
+        return lii_error(
+            err, LI_E_INVALID, LI_DETAIL_MAPPING_OPTIONS, "position",
+            "a mapping that starts at LATEST needs a store, or each restart skips records; set li_engine_options.store, if need be to li_store_memory_new");
+    lii_host_report(host, LI_SOURCE_WARNING, NULL, 0,
+                    "its position is only in memory, so a restart will skip or repeat records; "
+                    "set li_engine_options.store, or start lambdainvoked with --data");
+    return LI_OK;
 }
 
 #endif

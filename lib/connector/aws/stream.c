@@ -88,6 +88,8 @@ li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
     uint64_t age_ms;
     int is_missing;
 
+    if (status == LI_OK && !is_emulator(s->endpoint))
+        status = lii_host_check_store(host, s->endpoint->engine, err);
     if (status != LI_OK)
         return status;
     age_ms = lii_source_age_ms(host);
@@ -108,8 +110,6 @@ li_status lii_shards_open(void *self, const li_source_host *host, li_error *err)
             "the stream is polled with GetRecords, and shares each shard's 2 MB and five calls per second with its other readers");
     if (is_missing)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, s->arn, LI_Z, "Stream not found: %s", s->arn);
-    if (!is_emulator(s->endpoint))
-        lii_host_warn_if_unstored(host);
     return LI_OK;
 }
 

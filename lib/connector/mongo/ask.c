@@ -38,6 +38,15 @@ char *lii_mongo_begin(lii_mongo *s, bson_error_t *error)
     return lii_mongo_checkpoint_at(s->server->allocator, seconds, increment);
 }
 
+int lii_mongo_is_guessed_begin(const lii_mongo *s)
+{
+    char *guess = lii_mongo_checkpoint_at(s->server->allocator, 1, 1);
+    int is_guessed = guess && s->checkpoint && strcmp(guess, s->checkpoint) == 0;
+
+    lii_free(s->server->allocator, guess);
+    return is_guessed;
+}
+
 /* Behind the last thing that has happened, which members of a replica set say with every answer. */
 char *lii_mongo_end(const lii_mongo *s, bson_error_t *error)
 {

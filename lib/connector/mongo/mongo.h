@@ -58,13 +58,14 @@ typedef struct lii_mongo_server {
     size_t n;
     int32_t has_thread, is_ending;
     int32_t is_broken; /* its connection */
-    int32_t reserved;
+    uint32_t n_slow;   /* the thread's own: the highest of its sources, when the client was created */
 } lii_mongo_server;
 
 /* The source of a mapping. */
 struct lii_mongo {
     struct lii_mongo *next; /* the server's, until it is freed */
     lii_mongo_server *server;
+    const li_engine *engine;           /* NULL: it was not created for one */
     char *arn, *database, *collection; /* collection NULL: all of the database */
     int32_t has_lookup;                /* updates come with the whole document */
     int32_t position;                  /* LI_POSITION_*: the server's lock, as all that follows */
@@ -87,6 +88,7 @@ struct lii_mongo {
     char *checkpoint;               /* behind what was read last */
     uint64_t placed_ms;             /* that was told then */
     uint32_t n_failed, n_empty;     /* in a row */
+    uint32_t n_slow;                /* how often the timeout has been doubled for its scan of the oplog */
 };
 
 /* ---- reader.c: the thread of a server */
@@ -109,6 +111,7 @@ int lii_mongo_checkpoint_time(const char *checkpoint, uint32_t *seconds, uint32_
 
 /* ---- ask.c: the first and the last moment of which a server knows changes. NULL: an error, or no memory */
 char *lii_mongo_begin(lii_mongo *source, bson_error_t *error);
+int lii_mongo_is_guessed_begin(const lii_mongo *source); /* its checkpoint stands in for the start of a hidden oplog */
 char *lii_mongo_end(const lii_mongo *source, bson_error_t *error);
 
 /* ---- source.c */

@@ -310,6 +310,7 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
                                    lii_slice(collection, LI_Z), document[0] == 'U', source);
     if (status != LI_OK)
         return lii_no_memory(err, "a source");
+    ((lii_mongo *)source->self)->engine = engine;
     return LI_OK;
 }
 

@@ -17,7 +17,8 @@ enum {
     BYTES_MOST = 16777216,
     LOGIN_LOOK_MS = 20,
     PLACE_EACH_MS = 60000,
-    IDLE_MS = 60000
+    IDLE_MS = 60000,
+    SCAN_MOST_MS = 3600000
 };
 
 uint64_t lii_mongo_now_ms(void)
@@ -238,6 +239,7 @@ typedef struct round {
     bson_error_t error;
     int is_failed;
     int is_caught_up;
+    int needs_client;  /* with another timeout */
     char warning[400]; /* for the mapping's log */
 } round_of;
 
@@ -271,14 +273,14 @@ static int add(lii_mongo *s, round_of *r, lii_mongo_change *c)
     return 1;
 }
 
-/* The server moves on although nothing happens in this stream: who begins again after a long time shall not have lost
- * its checkpoint. */
+/* The server's position moves on even if this stream has no changes. Storing it keeps the checkpoint within the oplog,
+ * and spares the next stream a slow scan. */
 static void add_checkpoint(lii_mongo *s, round_of *r)
 {
     const bson_t *token = mongoc_change_stream_get_resume_token(s->stream);
     char *checkpoint;
 
-    if (!token || lii_mongo_now_ms() - s->placed_ms < PLACE_EACH_MS)
+    if (!token || (s->n_slow == 0 && lii_mongo_now_ms() - s->placed_ms < PLACE_EACH_MS))
         return;
     checkpoint = lii_mongo_checkpoint_of(s->server->allocator, "resumeAfter", token);
     if (checkpoint && strcmp(checkpoint, s->checkpoint) != 0)
@@ -305,7 +307,7 @@ static void read_stream(lii_mongo *s, size_t most, round_of *r)
     r->is_caught_up = !r->is_failed && r->n < most && r->bytes < BYTES_MOST;
     if (r->is_failed)
         end_stream(s);
-    else if (!r->first)
+    else if (!r->first || (r->is_caught_up && s->n_slow > 0))
         add_checkpoint(s, r);
 }
 
@@ -347,6 +349,26 @@ static void look_for_horizon(lii_mongo *s, round_of *r)
     } else if (!r->is_failed) {
         s->is_at_horizon = 0;
     }
+}
+
+/* A server refuses the guessed start once its oplog has wrapped. A new mapping would guess the same, so this one stays
+ * enabled, and asks for the real start again. */
+static void replace_guessed_begin(lii_mongo *s, round_of *r)
+{
+    char *checkpoint;
+
+    if (!r->is_failed || !is_lost(&r->error) || !lii_mongo_is_guessed_begin(s))
+        return;
+    checkpoint = lii_mongo_begin(s, &r->error);
+    if (checkpoint && s->is_at_horizon) {
+        r->is_failed = 0;
+        add(s, r, lii_mongo_checkpoint_new(s->server->allocator, checkpoint));
+    } else if (checkpoint) {
+        bson_set_error(
+            &r->error, MONGOC_ERROR_SERVER, UNAUTHORIZED,
+            "PROBLEM: TRIM_HORIZON needs the time of the oldest change, which this login cannot read. Grant it the action find on local.oplog.rs, or create the mapping with AT_TIMESTAMP. The mapping keeps trying.");
+    }
+    lii_free(s->server->allocator, checkpoint);
 }
 
 /* A server that was restored from a backup lacks the change of the checkpoint, but has those that came later. If it
@@ -397,7 +419,7 @@ static void take_round_locked(lii_mongo *s, round_of *r)
     s->due_ms = lii_mongo_now_ms() + wait_ms;
     if (r->is_failed)
         s->is_late = 1;
-    if (r->is_failed && r->error.domain != MONGOC_ERROR_SERVER)
+    if (r->needs_client || (r->is_failed && r->error.domain != MONGOC_ERROR_SERVER))
         s->server->is_broken = 1;
     tell_locked(s, r->is_failed ? &r->error : NULL);
     if (s->told == LI_E_DENIED && s->server->access) { /* the password may have been rotated */
@@ -408,20 +430,73 @@ static void take_round_locked(lii_mongo *s, round_of *r)
         s->host->post_event(s->host->host, LI_SOURCE_READY, NULL, 0);
 }
 
-/* It looks up names where the URI asks for that, and nothing else: what follows connects. */
-static int connect_to(lii_mongo_server *server, bson_error_t *error)
+/* The URI's socketTimeoutMS, doubled so many times. */
+static uint64_t timeout_ms_of(const lii_mongo_server *server, uint32_t n_slow)
+{
+    int32_t given = mongoc_uri_get_option_as_int32(server->uri, MONGOC_URI_SOCKETTIMEOUTMS, 0);
+    uint64_t first_ms = given > 0 ? (uint64_t)given : MONGOC_DEFAULT_SOCKETTIMEOUTMS;
+
+    return first_ms < SCAN_MOST_MS ? lii_backoff(first_ms, SCAN_MOST_MS, n_slow) : first_ms;
+}
+
+/* It only looks up names, if the URI asks for that. The first request connects. Returns NULL after an error. */
+static mongoc_client_t *client_new(const lii_mongo_server *server, uint32_t n_slow, bson_error_t *error)
 {
     mongoc_uri_t *uri = mongoc_uri_copy(server->uri);
+    mongoc_client_t *client;
 
     if (server->access) {
         mongoc_uri_set_username(uri, server->user);
         mongoc_uri_set_password(uri, server->password);
     }
-    server->client = mongoc_client_new_from_uri_with_error(uri, error);
+    if (n_slow > 0)
+        mongoc_uri_set_option_as_int32(uri, MONGOC_URI_SOCKETTIMEOUTMS, (int32_t)timeout_ms_of(server, n_slow));
+    client = mongoc_client_new_from_uri_with_error(uri, error);
     mongoc_uri_destroy(uri);
-    if (server->client)
-        mongoc_client_set_error_api(server->client, MONGOC_ERROR_API_VERSION_2);
+    if (client)
+        mongoc_client_set_error_api(client, MONGOC_ERROR_API_VERSION_2);
+    return client;
+}
+
+static int connect_to(lii_mongo_server *server, bson_error_t *error)
+{
+    server->client = client_new(server, server->n_slow, error);
     return server->client != NULL;
+}
+
+/* It needs a client of its own, because the one that has timed out would not connect again for 5 seconds. */
+static int answers_ping(const lii_mongo_server *server)
+{
+    mongoc_client_t *client = client_new(server, 0, NULL);
+    bson_t *ping = BCON_NEW("ping", BCON_INT32(1));
+    int answers = client && mongoc_client_command_simple(client, "admin", ping, NULL, NULL, NULL);
+
+    bson_destroy(ping);
+    if (client)
+        mongoc_client_destroy(client);
+    return answers;
+}
+
+/* A server responds only when it has scanned the oplog up to the stream's next change, and each attempt begins that scan
+ * again. So the timeout is doubled while the server answers other requests, and restored when the stream has caught up. */
+static void allow_slow_scan(lii_mongo *s, round_of *r, uint64_t took_ms)
+{
+    const lii_mongo_server *server = s->server;
+    uint64_t timeout_ms = timeout_ms_of(server, server->n_slow);
+    int has_timed_out = r->is_failed && is_unreachable(&r->error) && took_ms >= timeout_ms;
+
+    if (r->is_caught_up && s->n_slow > 0) {
+        s->n_slow = 0;
+        r->needs_client = 1;
+    }
+    if (!has_timed_out || timeout_ms >= SCAN_MOST_MS || !answers_ping(server))
+        return;
+    s->n_slow = server->n_slow + 1;
+    r->is_failed = 0;
+    r->needs_client = 1;
+    snprintf(r->warning, sizeof r->warning,
+             "the server has not finished its scan of the oplog in %llu ms, so the next attempt waits longer",
+             (unsigned long long)timeout_ms);
 }
 
 /* The lock keeps the mapping open, and with it the access provider. */
@@ -452,6 +527,7 @@ static void read_locked(lii_mongo *s)
     size_t most = s->wanted;
     int32_t position = s->position;
     uint64_t late_ms = s->is_late ? s->latest_ms : 0;
+    uint64_t began_ms = lii_mongo_now_ms();
     round_of r;
 
     memset(&r, 0, sizeof r);
@@ -475,6 +551,8 @@ static void read_locked(lii_mongo *s)
             read_changes(s, most, &r);
         resume_after_restore(s, &r);
         look_for_horizon(s, &r);
+        replace_guessed_begin(s, &r);
+        allow_slow_scan(s, &r, lii_mongo_now_ms() - began_ms);
     }
     current_round = NULL;
     pthread_mutex_lock(&server->lock);
@@ -524,7 +602,10 @@ static void renew_locked(lii_mongo_server *server)
 {
     lii_mongo *s;
 
+    server->n_slow = 0;
     for (s = server->first; s; s = s->next) {
+        if (s->is_started && s->n_slow > server->n_slow)
+            server->n_slow = s->n_slow;
         pthread_mutex_unlock(&server->lock);
         end_stream(s);
         pthread_mutex_lock(&server->lock);

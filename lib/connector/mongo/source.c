@@ -26,6 +26,9 @@ static li_status mongo_open(void *self, const li_source_host *host, li_error *er
         return status;
     if (!host->state)
         return lii_is_null(err, "host->state");
+    status = lii_host_check_store(host, s->engine, err);
+    if (status != LI_OK)
+        return status;
     pthread_mutex_lock(&server->lock);
     s->host = host;
     s->told = LI_OK;
@@ -39,7 +42,6 @@ static li_status mongo_open(void *self, const li_source_host *host, li_error *er
     pthread_mutex_unlock(&server->lock);
     if (failed)
         return lii_no_memory(err, "a thread");
-    lii_host_warn_if_unstored(host);
     return LI_OK;
 }
 

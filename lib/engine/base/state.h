@@ -89,6 +89,7 @@ struct li_engine {
     li_allocator inner;          /* as given */
     int32_t owns_clock;
     int32_t is_virtual;
+    int32_t imitates_lambda;     /* it is the server's */
     int32_t keeps_records;       /* defaults.c sets these three before the first function is added */
     int32_t keeps_work;
     int32_t has_job_defaults;

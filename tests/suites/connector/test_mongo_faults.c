@@ -74,20 +74,6 @@ START_TEST(test_esm_321_an_oplog_that_is_truncated_during_the_search_for_its_sta
 }
 END_TEST
 
-START_TEST(test_esm_163_a_server_that_hides_its_log_and_has_forgotten_changes_disables_the_mapping)
-{
-    li_mapping_info info = { .size = sizeof info };
-
-    insert(0, 10);
-    there.first = 5;
-    there.hides_log = 1;
-    ck_assert_msg(map("{\"DatabaseName\":\"shop\"}", LI_POSITION_TRIM_HORIZON, 0) == LI_OK, "%s", err.text);
-    while (li_mapping_describe(w.engine, uuid, LI_Z, &info) != LI_OK || strcmp(info.state, "Disabled") != 0)
-        go_on();
-    check_contains(info.reason, "no longer contains the resume position;");
-}
-END_TEST
-
 START_TEST(test_a_server_that_was_restored_from_a_backup_is_read_from_the_time_of_the_checkpoint)
 {
     insert(0, 3);
@@ -117,6 +103,65 @@ static void wait_until_shown(const char *part)
     for (; !strstr(settings, part); go_on())
         li_mapping_settings(w.engine, uuid, LI_Z, copy_settings, settings);
 }
+
+START_TEST(test_a_login_that_cannot_read_a_wrapped_oplog_is_told_so_and_starts_when_it_can)
+{
+    insert(0, 10);
+    there.first = 5;
+    there.hides_log = 1;
+    ck_assert_msg(map("{\"DatabaseName\":\"shop\"}", LI_POSITION_TRIM_HORIZON, 0) == LI_OK, "%s", err.text);
+    wait_until_shown("find on local.oplog.rs");
+    world_free(&w);
+    live(there.uri, NULL);
+    wait_until_shown("find on local.oplog.rs");
+    pthread_mutex_lock(&there.lock);
+    there.hides_log = 0;
+    pthread_mutex_unlock(&there.lock);
+    check_ids(5, 10);
+}
+END_TEST
+
+START_TEST(test_esm_163_a_server_that_has_forgotten_the_position_disables_the_mapping)
+{
+    li_mapping_info info = { .size = sizeof info };
+
+    insert(0, 10);
+    there.first = 5;
+    ck_assert_int_eq(map("{\"DatabaseName\":\"shop\"}", LI_POSITION_TIME, MONGO_BEGAN * UINT64_C(1000)), LI_OK);
+    while (li_mapping_describe(w.engine, uuid, LI_Z, &info) != LI_OK || strcmp(info.state, "Disabled") != 0)
+        go_on();
+    check_contains(info.reason, "no longer contains the resume position;");
+}
+END_TEST
+
+START_TEST(test_a_scan_may_outlast_the_timeout_while_the_server_answers_a_ping)
+{
+    char uri[200];
+
+    insert(0, 3);
+    there.scan_ms = 300;
+    snprintf(uri, sizeof uri, "%s/?socketTimeoutMS=200", there.uri);
+    world_free(&w);
+    live(uri, NULL);
+    ck_assert_msg(map("{\"DatabaseName\":\"shop\"}", LI_POSITION_TRIM_HORIZON, 0) == LI_OK, "%s", err.text);
+    check_ids(0, 3);
+}
+END_TEST
+
+START_TEST(test_latest_is_refused_without_a_store)
+{
+    li_endpoint place = { .size = sizeof place, .service = li_z("docdb"), .target = li_z("arn:aws:docdb:") };
+
+    place.uri = li_z(there.uri);
+    world_free(&w);
+    world_new(&w);
+    add_function(w.engine, "see", see, NULL);
+    ck_assert_int_eq(li_engine_connect(w.engine, li_part_mongo(), &place, 1, NULL), LI_OK);
+    ck_assert_int_eq(map("{\"DatabaseName\":\"shop\"}", LI_POSITION_LATEST, 0), LI_E_INVALID);
+    check_contains(err.text, "needs a store");
+    ck_assert_int_eq(map("{\"DatabaseName\":\"shop\"}", LI_POSITION_TRIM_HORIZON, 0), LI_OK);
+}
+END_TEST
 
 START_TEST(test_a_server_that_breaks_every_connection_is_reported_as_not_responding)
 {
@@ -191,7 +236,10 @@ Suite *suite_mongo_faults(void)
     tcase_add_test(t, test_esm_321_a_server_that_does_not_answer_at_first_is_still_read_from_its_oldest_change);
     tcase_add_test(t, test_esm_321_an_oplog_that_is_truncated_during_the_search_for_its_start_is_read_again);
     tcase_add_test(t, test_esm_321_a_server_that_forgets_its_oldest_change_before_it_is_read_has_another_one);
-    tcase_add_test(t, test_esm_163_a_server_that_hides_its_log_and_has_forgotten_changes_disables_the_mapping);
+    tcase_add_test(t, test_esm_163_a_server_that_has_forgotten_the_position_disables_the_mapping);
+    tcase_add_test(t, test_a_login_that_cannot_read_a_wrapped_oplog_is_told_so_and_starts_when_it_can);
+    tcase_add_test(t, test_a_scan_may_outlast_the_timeout_while_the_server_answers_a_ping);
+    tcase_add_test(t, test_latest_is_refused_without_a_store);
     tcase_add_test(t, test_esm_163_error_136_is_retried_if_change_streams_are_not_enabled_yet);
     tcase_add_test(t, test_esm_41_esm_164_what_cannot_be_right_is_refused_at_once_and_no_password_is_told);
     tcase_add_test(t, test_a_server_that_breaks_every_connection_is_reported_as_not_responding);
