@@ -189,6 +189,9 @@ def activemq(env):
         consumer.print_delay(lambda text: sender.send(proton.Message(text)))
         sender.send(TwoSections(b"one", inferred=True))
         consumer.wait_for_event("onetwo")
+        sender.send(proton.Message("poison", durable=True))
+        assert dead.receive().body == "poison"
+        assert sum("cG9pc29u" in str(event) for event in consumer.events()) == 7
 
 
 def mongodb(env):

@@ -2,6 +2,7 @@
  * tests/brokers/queue_consumers.py has the other rules. */
 #define TIMEOUT_MS 30000
 #include "support/fixture.h"
+#include "support/port.h"
 
 #include <malloc.h>
 
@@ -491,6 +492,37 @@ START_TEST(test_connections_from_before_a_timeout_are_not_used_again)
 }
 END_TEST
 
+static int32_t do_nothing(li_invocation *invocation, void *environment, void *user)
+{
+    (void)invocation;
+    (void)environment;
+    (void)user;
+    return LI_DONE;
+}
+
+/* The refusal comes before the first request. */
+START_TEST(test_a_stream_of_aws_is_refused_at_latest_without_a_store)
+{
+    li_endpoint endpoint = { .size = sizeof endpoint, .service = li_z("kinesis"), .target = li_z("arn:aws:kinesis:") };
+    li_mapping_spec spec = LI_MAPPING_SPEC_INIT;
+    li_error error = LI_ERROR_INIT;
+    world own;
+
+    snprintf(uri, sizeof uri, "https://127.0.0.1:%d", reserve_port());
+    endpoint.uri = li_z(uri);
+    endpoint.key = endpoint.secret = li_z("test");
+    spec.source_arn = li_z("arn:aws:kinesis:us-east-1:000000000000:stream/orders");
+    spec.function = li_z("see");
+    spec.position = LI_POSITION_LATEST;
+    world_new(&own);
+    add_function(own.engine, "see", do_nothing, NULL);
+    ck_assert_int_eq(li_engine_connect(own.engine, li_part_aws(), &endpoint, 1, NULL), LI_OK);
+    ck_assert_int_eq(li_mapping_create(own.engine, &spec, NULL, &error), LI_E_INVALID);
+    check_contains(error.text, "needs a store");
+    world_free(&own);
+}
+END_TEST
+
 Suite *suite_aws_consumer(void);
 Suite *suite_aws_consumer(void)
 {
@@ -516,6 +548,7 @@ Suite *suite_aws_consumer(void)
     tcase_add_loop_test(t, test_a_slow_handler_or_a_small_budget_leaves_the_backlog_to_others, 0, 2);
     tcase_add_loop_test(t, test_short_responses_open_more_receives_unless_order_matters, 0, 2);
     tcase_add_test(t, test_messages_that_were_received_ahead_are_extended_and_returned);
+    tcase_add_test(t, test_a_stream_of_aws_is_refused_at_latest_without_a_store);
     suite_add_tcase(suite, t);
     return suite;
 }
