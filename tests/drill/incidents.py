@@ -392,6 +392,9 @@ def crash(cell: Cell) -> None:
         if becomes_letter:
             cell.until(lambda: cell.ledger.texts("dead"), RECOVERY_S)
             cell.check(3, cell.ledger.texts("dead") == [item], f"{item} is not the only dead letter after five starts")
+        elif is_kafka:
+            cell.require("the verdict", lambda: any("has died twice" in line for line in cell.ledger.texts("warning")))
+            cell.wait(5)      # for the commit that deletes the evidence
     if not becomes_letter:
         restart(cell)
 
