@@ -19,7 +19,7 @@ enum { LI_LOG_ERROR = 1, LI_LOG_WARN = 2, LI_LOG_INFO = 3, LI_LOG_DEBUG = 4 };
 
 enum { LI_LOGGER_NO_HANDLERS = 1 }; /* caps: the logger does not want function logs, so they are not produced */
 /* caps: also report every failed invocation with its cause, at LI_LOG_ERROR, and every throttled synchronous invocation, at
- * LI_LOG_WARN. The cause includes the error message of the handler */
+ * LI_LOG_WARN. The cause includes the error message of the handler. A consumer's failures are warnings, at a limited rate */
 enum { LI_LOGGER_FAILURES = 2 };
 
 /* One event is one line: text has no line end; control bytes and invalid UTF-8 come escaped (REL-84). A line of a handler that has more
