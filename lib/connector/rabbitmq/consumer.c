@@ -427,8 +427,9 @@ static size_t count_overdue(void *self)
 static int delivers_no_more(void *self)
 {
     const lii_rabbit *r = self;
+    int has_unfetched = r->first || r->overdue || r->half;
 
-    if (r->broker.state != LII_BROKER_OPEN || r->is_canceled || r->first || r->overdue || r->half)
+    if (r->broker.state != LII_BROKER_OPEN || r->is_canceled || has_unfetched)
         return 0;
     for (int i = 0; i < r->extras.n && !ignores_extras(r); i++)
         if (!is_full(&r->extras.all[i]))
