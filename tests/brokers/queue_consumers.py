@@ -388,7 +388,8 @@ def restarts_lose_nothing(rabbit, word, dead_letters):
         consumer.stop()
         with contextlib.suppress(pika.exceptions.ChannelClosedByBroker):
             moved |= drain(rabbit, target)
-        wait_until(lambda: f"all messages of {queue}, but {len(moved)} have moved", lambda: len(moved) + rabbit.depth(queue) >= len(bodies))
+        n_left = len(bodies) - len(moved)
+        wait_until(f"the other {n_left} messages in {queue}", lambda n=n_left: rabbit.depth(queue) >= n)
     assert moved == set(bodies)
 
 

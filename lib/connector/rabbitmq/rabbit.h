@@ -155,7 +155,7 @@ typedef struct lii_rabbit {
     char unchecked_queue[256]; /* a consumer's dead-letter queue, until the broker has said whether it exists */
 } lii_rabbit;
 
-static inline int lii_rabbit_is_overdue(uint8_t n_earlier_deliveries)
+static inline uint8_t lii_rabbit_is_overdue(uint8_t n_earlier_deliveries)
 {
     return n_earlier_deliveries + 1 >= LII_RABBIT_OVERDUE_DELIVERY;
 }
