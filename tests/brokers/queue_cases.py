@@ -167,6 +167,23 @@ class TwoSections(proton.Message):
         return super().encode() + b"\0\x53\x75\xa0\3two"
 
 
+def activemq_failures(env):
+    """The backoffs take two minutes, which an idle connection would not survive."""
+    address = f"test:test@127.0.0.1:{env['ACTIVEMQ_AMQP_PORT']}"
+
+    def connect():
+        return contextlib.closing(proton.utils.BlockingConnection(f"amqp://{address}", allowed_mechs="PLAIN", timeout=120))
+
+    with connect() as connection:
+        connection.create_sender("failing").send(proton.Message("poison", durable=True))
+    with consuming(f"mq=activemq://{address}") as consumer:
+        consumer.map(BROKER, Queues=["failing"], **LOGIN)
+        consumer.wait_for_log("seventh failure")
+        with connect() as connection:
+            assert connection.create_receiver("ActiveMQ.DLQ").receive().body == "poison"
+        assert len(consumer.events()) == 7
+
+
 def activemq(env):
     address = f"test:test@127.0.0.1:{env['ACTIVEMQ_AMQP_PORT']}"
     connection = proton.utils.BlockingConnection(f"amqp://{address}", allowed_mechs="PLAIN", timeout=120)
@@ -189,9 +206,6 @@ def activemq(env):
         consumer.print_delay(lambda text: sender.send(proton.Message(text)))
         sender.send(TwoSections(b"one", inferred=True))
         consumer.wait_for_event("onetwo")
-        sender.send(proton.Message("poison", durable=True))
-        assert dead.receive().body == "poison"
-        assert sum("cG9pc29u" in str(event) for event in consumer.events()) == 7
 
 
 def mongodb(env):
@@ -264,7 +278,7 @@ def dynamodb(env):
         check_records(consumer, models.DynamoDBStreamModel, lambda text: client.put_item(TableName="odd", Item={"id": {"S": text}}))
 
 
-KINDS = {case.__name__: case for case in (rabbitmq, activemq, mongodb, sqs, kinesis, dynamodb, rabbitmq_consumers, rabbitmq_limits,
+KINDS = {case.__name__: case for case in (rabbitmq, activemq, activemq_failures, mongodb, sqs, kinesis, dynamodb, rabbitmq_consumers, rabbitmq_limits,
                                           rabbitmq_options, sqs_consumers)}
 
 
