@@ -101,7 +101,7 @@ LI_API li_status li_invocation_log(li_invocation *invocation, const char *text, 
 LI_API li_status li_invocation_stream(li_invocation *invocation, const char *data, size_t len);
 
 /* Fail this attempt, and say what becomes of the event. The last call counts. The attempt fails whatever the handler then returns, so
- * call li_invocation_fail only to give the error a type and a message. In a consumer, these apply only to a record that fails (batch.h).
+ * call li_invocation_fail only to give the error a type and a message. A consumer's batch handler calls li_batch_fail next, or its whole batch fails.
  *
  * retry_after sets the wait before the next attempt, as for the Retry-After header of an HTTP 429 response. The attempt still uses up a retry,
  * and the maximum age still applies. no_retry makes the failure final, with the condition RetriesExhausted.

@@ -75,13 +75,14 @@ static void fail_task(lii_records_loan *loan, size_t index, const char *error)
     lii_task *task = call->tasks[index];
     uint64_t wish_ms = loan->base.retry_after_ms;
 
+    if (error)
+        loan->base.retry_after_ms = LII_RETRY_BY_POLICY;
     if (call->is_repeated || atomic_load(&task->is_finished))
         return;
     if (task->result.outcome == LII_TASK_DONE)
         set_outcome(call->consumer, task, error ? LII_TASK_FAILED : LII_TASK_UNREACHED, error);
     if (!error || wish_ms == LII_RETRY_BY_POLICY)
         return;
-    loan->base.retry_after_ms = LII_RETRY_BY_POLICY;
     task->result.outcome = wish_ms == LII_RETRY_SNOOZE ? LII_TASK_SNOOZED : LII_TASK_FAILED;
     task->result.retry_after_ms = wish_ms == LII_RETRY_SNOOZE ? loan->base.snooze_ms : wish_ms;
 }
@@ -184,8 +185,7 @@ void lii_call_note_result(const lii_task_call *call, li_status status, const li_
         fail_call(call, loan->error);
     } else if (lii_count_item_failures(lii_piece(result->payload, result->payload_len)) > 0) {
         fail_call(call, "the handler has responded with batchItemFailures; in a consumer, call li_batch_fail instead");
-    } else if (call->loan.n > 1 && loan->base.retry_after_ms != LII_RETRY_BY_POLICY) {
-        lii_incident_report(call->consumer->poller->mapping, LII_INCIDENT_WARNING, 1,
-                            ": a no_retry or retry_after has applied to no record; call it just before li_batch_fail");
+    } else if (loan->base.retry_after_ms != LII_RETRY_BY_POLICY) {
+        fail_call(call, "the handler has called no_retry or retry_after without li_batch_fail after it");
     }
 }

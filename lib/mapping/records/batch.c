@@ -556,20 +556,18 @@ int32_t li_batch_respond(li_invocation *invocation)
 
 /* ---- a callback for each record */
 
-/* A record's handler can snooze although it returns LI_DONE. No other wish of a success may pass to the next record. */
-static int keep_snooze(const batch_state *b, li_invocation *invocation)
+/* Whether a record's handler has called snooze, retry_after or no_retry, which take precedence over its LI_DONE. */
+static int has_wish(const batch_state *b, li_invocation *invocation)
 {
-    lii_loan *loan;
-    int snoozes;
+    const lii_loan *loan;
+    int has_called;
 
     if (b->records.report != LII_REPORT_LOAN)
         return 0;
     loan = lii_loan_lock(invocation);
-    snoozes = loan && loan->retry_after_ms == LII_RETRY_SNOOZE;
-    if (loan && !snoozes)
-        loan->retry_after_ms = LII_RETRY_BY_POLICY;
+    has_called = loan && loan->retry_after_ms != LII_RETRY_BY_POLICY;
     lii_loan_unlock(invocation);
-    return snoozes;
+    return has_called;
 }
 
 /* Whether the records are a consumer's batch in an engine that keeps work. Each then has a result of its own. */
@@ -600,7 +598,7 @@ static int note_verdict(batch_state *b, li_invocation *invocation, const li_batc
 
     if (taken < 0)
         return 0;
-    if (taken || verdict != LI_DONE || keep_snooze(b, invocation)) {
+    if (taken || verdict != LI_DONE || has_wish(b, invocation)) {
         char error[LII_TASK_ERROR_MOST + 1];
 
         if (document.len > 0)

@@ -368,7 +368,6 @@ static int32_t write_two(li_invocation *invocation, void *environment, void *use
     (void)user;
     for (int i = 0; i < 2 && (record = li_batch_next(invocation)) != NULL; i++)
         sent_of(record)->n_done = 1;
-    li_invocation_no_retry(invocation);
     return LI_DONE;
 }
 
@@ -380,7 +379,46 @@ START_TEST(test_a_careless_handler_loses_no_record)
     consume_with(NULL);
     check_once();
     check_contains(log_text, "without li_batch_respond");
-    check_contains(log_text, "applied to no record");
+    end();
+}
+END_TEST
+
+/* It asks for a retry of record 1, and then for a dead letter, but returns LI_DONE each time. */
+static int32_t refuse_without_failing(li_invocation *invocation, const li_batch_record *record, void *user)
+{
+    (void)user;
+    if (sent_of(record) != &records[1])
+        sent_of(record)->n_done = 1;
+    else if (record->attempt == 1)
+        li_invocation_retry_after(invocation, 5000);
+    else
+        li_invocation_no_retry(invocation);
+    return LI_DONE;
+}
+
+static int32_t refuse_in_a_batch_without_failing(li_invocation *invocation, void *environment, void *user)
+{
+    const li_batch_record *record;
+
+    (void)environment;
+    while ((record = li_batch_next(invocation)) != NULL)
+        refuse_without_failing(invocation, record, user);
+    return li_batch_respond(invocation);
+}
+
+/* The cases are single records, a batch with a record's handler, and a batch handler. */
+START_TEST(test_no_retry_and_retry_after_fail_a_record_whatever_the_handler_returns)
+{
+    begin_batches(STANDARD, _i == 0 ? 1 : 4, 0);
+    options.batch_handler = _i == 2 ? refuse_in_a_batch_without_failing : NULL;
+    options.on_dead_letter = take_dead_letter;
+    send_records(4);
+    consume_with(_i == 2 ? NULL : refuse_without_failing);
+    pass(4000);
+    ck_assert_int_eq(records[1].n_dead, 0);
+    pass(60000);
+    ck_assert_int_eq(records[1].n_dead, 1);
+    check_once();
     end();
 }
 END_TEST
@@ -567,6 +605,7 @@ Suite *suite_consume_batches(void)
     tcase_add_loop_test(tcase, test_a_few_bad_records_before_all_keys_become_dead_letters, 0, N_KINDS);
     tcase_add_test(tcase, test_a_stop_during_an_outage_makes_no_trials);
     tcase_add_test(tcase, test_a_careless_handler_loses_no_record);
+    tcase_add_loop_test(tcase, test_no_retry_and_retry_after_fail_a_record_whatever_the_handler_returns, 0, 3);
     tcase_add_loop_test(tcase, test_a_partial_batch_response_in_json_loses_no_record, 0, 2);
     tcase_add_test(tcase, test_a_fifo_group_with_a_backlog_waits_only_briefly);
     suite_add_tcase(suite, tcase);
