@@ -59,7 +59,7 @@ static void count_run(lii_kit *kit, const char *function)
         return;
     lii_error(&kit->failure, LI_E_FULL, LI_DETAIL_NONE, function,
               "%s, the last of %s; a record that always fails needs a dead-letter queue or MaximumRetryAttempts "
-              "(in a consumer: no_retry, with unlimited attempts and dead_letters); if this is no loop, raise max_runs",
+              "(in a consumer: no_retry and dead_letters); if this is no loop, raise max_runs",
               loop.text, function);
 }
 

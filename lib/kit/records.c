@@ -150,7 +150,7 @@ static const char *remedy_for_stuck(li_engine *engine, const char *name)
     if (li_function_describe(engine, name, LI_Z, NULL, 0, &function, NULL) == LI_OK &&
         function.reserved_concurrency == 0)
         return "its concurrency is 0; raise it, or use advance instead of settle";
-    return "in a consumer, use no_retry for bad data, with unlimited attempts and dead_letters";
+    return "in a consumer, use no_retry for bad data, and set dead_letters";
 }
 
 typedef struct stuck_search {

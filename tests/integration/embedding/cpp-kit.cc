@@ -162,7 +162,7 @@ static void only_a_stuck_consumer_fails(const char *source, consume_options opti
     paused.settle();
     paused.resume(source);
     paused.max_runs(20);
-    assert(has(error_of([&] { paused.settle(); }), "attempts and dead_letters"));
+    assert(has(error_of([&] { paused.settle(); }), "no_retry and dead_letters"));
 
     const std::string stuck = error_of([&] { consumer_of(source, "bad", options).settle(); });
     assert(has(stuck, "is stuck at a record") && has(stuck, "no attempts left: a bad record"));
