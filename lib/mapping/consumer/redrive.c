@@ -1,9 +1,9 @@
 /* redrive.c - LI_CONSUME_QUEUE_DEAD_LETTERS: leaves a message without attempts to its queue. dispatch.c passes each task
  * through it.
  *
- * A redrive policy moves a message only when its receives are used up, so the consumer
- * remembers it, and returns it each time without running it. The rest of its FIFO group runs meanwhile, and is never
- * returned with it, which would use up their receives too.
+ * A redrive policy moves a message only when its receives are used up, so the consumer remembers it, and returns it each
+ * time without running it. The rest of its FIFO group runs meanwhile, and is never returned with it, which would use up
+ * their receives too.
  *
  * On RabbitMQ, the flag makes ordinary dead letters in the queue NAME-dead, because a rejection is no confirmed copy. */
 #include "base/sha256.h"
@@ -51,18 +51,13 @@ static spent_message *find_or_add(lii_spent_messages *r, const li_item *item)
     return m;
 }
 
-static void settle(const lii_task *task, int32_t how)
+static void return_message(const lii_consumer *c, const lii_task *task, spent_message *m)
 {
     const li_item *item = lii_task_item(&task->plan);
 
-    lii_settle(lii_partition_of(task->plan.partition), &item, 1, how, 0);
-}
-
-static void return_message(const lii_consumer *c, const lii_task *task, spent_message *m)
-{
-    m->n_receives = c->settings->ops.count_receives(lii_task_item(&task->plan));
+    m->n_receives = c->settings->ops.count_receives(item);
     m->n_returns++;
-    settle(task, LI_SETTLE_RETRY);
+    lii_settle(lii_partition_of(task->plan.partition), &item, 1, LI_SETTLE_RETRY, 0);
 }
 
 /* Returns NULL, or the reason why the message has to wait. */
