@@ -9,7 +9,7 @@
  * Each failure counts toward a quorum queue's delivery limit, for all messages of the batch. Before RabbitMQ 4.3, it
  * also counts for those that were only fetched. When a mapping stops, the broker may count one delivery of the batch
  * that it has sent ahead. A message that is too large for an event is rejected with a warning, so the queue's
- * dead-letter exchange gets it.
+ * dead-letter exchange gets it. A RabbitMQ stream is not supported: nothing is taken from it, and the health check fails.
  *
  * Each enabled mapping or consumer has a thread, which waits for the socket and sends heartbeats, also during a long
  * handler. The heartbeat timeout is 30 seconds, or the broker's if that is shorter. After two or three timeouts, the
