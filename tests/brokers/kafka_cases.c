@@ -232,28 +232,100 @@ static void consume_values(void)
     ck_assert_int_eq(li_consume(a.engine, li_part_kafka(), where, topic, count_value, &options, NULL, NULL), LI_OK);
 }
 
-/* A consumer has read 100 records when its topic is replaced by one that has 300. Returns 0 if the case is skipped. */
-static int replace_by_longer_topic(void)
+static int gives_topic_ids(void)
+{
+    if (rd_kafka_version() >= 0x020300ff)
+        return 1;
+    puts("skipped: librdkafka gives the ID of a topic only from 2.3 on");
+    return 0;
+}
+
+static void recreate_with_300_records(void)
 {
     rd_kafka_DeleteTopic_t *old = rd_kafka_DeleteTopic_new(topic);
     rd_kafka_t *producer = producer_new(there.servers); /* a client remembers a deleted topic */
 
-    if (rd_kafka_version() < 0x020300ff) {
-        puts("skipped: librdkafka gives the ID of a topic only from 2.3 on");
-        return 0;
-    }
-    create_topic(topic, 1);
-    send_to_each(1, 100, 10);
-    consume_values();
-    WAIT_UNTIL(member_progress(&a).position == 100);
     rd_kafka_DeleteTopics(there.producer, &old, 1, NULL, results);
     rd_kafka_DeleteTopic_destroy(old);
     await_result();
     create_topic(topic, 1);
     produce_many(producer, topic, 0, 300, NEW_SIZE);
     rd_kafka_destroy(producer);
+}
+
+/* A consumer has read 100 records when its topic is replaced by one that has 300. Returns 0 if the case is skipped. */
+static int replace_by_longer_topic(void)
+{
+    if (!gives_topic_ids())
+        return 0;
+    create_topic(topic, 1);
+    send_to_each(1, 100, 10);
+    consume_values();
+    WAIT_UNTIL(member_progress(&a).position == 100);
+    recreate_with_300_records();
     return 1;
 }
+
+/* Returns the group's commit, with its metadata. */
+static rd_kafka_topic_partition_list_t *read_commit(void)
+{
+    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
+    rd_kafka_t *consumer = consumer_new(there.servers, topic);
+
+    rd_kafka_topic_partition_list_add(list, topic, 0);
+    WAIT_UNTIL(rd_kafka_committed(consumer, list, 5000) == 0);
+    rd_kafka_destroy(consumer);
+    return list;
+}
+
+/* Leaves the group as a member does that commits once more after the recreation, and is killed before it notices. */
+static void leave_commit_of_deleted_topic(int is_running)
+{
+    rd_kafka_t *consumer = consumer_new(there.servers, topic);
+    rd_kafka_topic_partition_list_t *commit;
+
+    WAIT_UNTIL(member_progress(&a).position == 100);
+    if (!is_running)
+        member_stop(&a);
+    commit = read_commit();
+    if (is_running)
+        member_stop(&a);
+    recreate_with_300_records();
+    WAIT_UNTIL(rd_kafka_commit(consumer, commit, 0) == 0);
+    rd_kafka_topic_partition_list_destroy(commit);
+    rd_kafka_destroy(consumer);
+    ck_assert_int_eq(committed_of(there.servers, topic, topic, 0), 100);
+    prepare(&a);
+}
+
+START_TEST(recreated_topic_is_read_from_its_start_after_a_kill)
+{
+    if (!gives_topic_ids())
+        return;
+    create_topic(topic, 1);
+    send_to_each(1, 100, 10);
+    consume_values();
+    leave_commit_of_deleted_topic(1);
+    consume_values();
+    WAIT_UNTIL(member_progress(&a).position == 300);
+    ck_assert_int_eq(n_new, 300);
+    ck_assert(!watch_has(watch.log, "another program"));
+}
+END_TEST
+
+START_TEST(recreated_topic_is_read_from_its_start_after_a_mapping)
+{
+    if (!gives_topic_ids())
+        return;
+    create_topic(topic, 1);
+    send_to_each(1, 100, 10);
+    member_join(&a);
+    leave_commit_of_deleted_topic(0);
+    consume_values();
+    WAIT_UNTIL(member_progress(&a).position == 300);
+    ck_assert_int_eq(n_new, 300);
+}
+END_TEST
 
 START_TEST(recreated_topic_is_read_from_its_start)
 {
@@ -952,6 +1024,8 @@ int main(int argc, char **argv)
                                  recreated_topic_is_committed,
                                  recreated_topic_is_read_from_its_start,
                                  recreated_topic_is_read_from_its_start_after_a_stop,
+                                 recreated_topic_is_read_from_its_start_after_a_kill,
+                                 recreated_topic_is_read_from_its_start_after_a_mapping,
                                  damaged_batch_stops_its_partition_until_it_is_repaired,
                                  dead_letter_at_the_size_limit_has_no_added_headers,
                                  transaction_markers_are_committed,

@@ -173,6 +173,7 @@ static void move_to(lii_kafka *k, lii_kafka_lane *lane, int64_t offset)
                          "the offset has gone back from %lld to %lld, because the topic was recreated or truncated",
                          (long long)lane->expected, (long long)offset);
         start_over(k, lane, offset);
+        k->ids.is_doubted = 1;
     } else if (lane->expected >= 0 && offset > lane->expected) {
         report_deleted(k, lane, offset);
         if (!lane->last)

@@ -264,6 +264,7 @@ void lii_kafka_commit_now(lii_kafka *k)
         LII_ASSERT(!lane->first || lane->finished <= lane->first->resume_at); /* no unfinished record is skipped */
         commit->offset = lane->finished;
         lii_kafka_progress_write(k, lane, commit);
+        lii_kafka_topic_id_write(k, lane, commit);
         previous = lane;
     }
     send_commit(k, list);

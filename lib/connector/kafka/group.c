@@ -94,13 +94,12 @@ static void sort_lanes(lii_kafka *k)
 static void open_lane(lii_kafka *k, rd_kafka_topic_partition_t *found, const rd_kafka_topic_partition_t *committed)
 {
     lii_kafka_lane *lane = lii_kafka_lane_for(k, found);
-    int is_recreated = lii_kafka_topic_ids_distrust(lane);
+    int is_recreated = lii_kafka_topic_id_inherit(k, lane, committed);
     rd_kafka_queue_t *own = rd_kafka_queue_get_partition(k->client, lane->topic->name, lane->partition);
 
     lii_kafka_buffer_clear(k, lane);
     if (is_recreated)
         found->offset = 0;
-    lane->topic_id = lane->topic->id.current;
     lane->expected = found->offset < 0 ? -1 : found->offset;
     lane->finished = lane->expected;
     lane->committed = committed->offset < 0 ? -1 : committed->offset;
@@ -312,6 +311,12 @@ static rd_kafka_topic_partition_list_t *list_subscribed(const lii_kafka *k, cons
     return list;
 }
 
+static void begin_assignment(lii_kafka *k, const rd_kafka_topic_partition_list_t *partitions)
+{
+    lii_kafka_topic_ids_refresh(k);
+    lii_kafka_start_offset_begin(k, partitions);
+}
+
 static void rebalance(lii_kafka *k, rd_kafka_event_t *event)
 {
     rd_kafka_topic_partition_list_t *partitions = list_subscribed(k, rd_kafka_event_topic_partition_list(event));
@@ -330,7 +335,7 @@ static void rebalance(lii_kafka *k, rd_kafka_event_t *event)
     else if (partitions->cnt == 0 || k->is_closing)
         assign(k, partitions);
     else
-        lii_kafka_start_offset_begin(k, partitions);
+        begin_assignment(k, partitions);
     rd_kafka_topic_partition_list_destroy(partitions);
 }
 
@@ -377,7 +382,7 @@ void lii_kafka_serve(lii_kafka *k)
     }
     lii_kafka_topic_ids_check(k);
     take_all_news(k);
-    if (lii_kafka_start_offset_poll(k))
+    if (lii_kafka_start_offset_poll(k) && !lii_kafka_topic_ids_are_awaited(k))
         assign_found(k);
     answer_group(k);
     lii_kafka_buffer_fill(k, NULL);

@@ -44,7 +44,6 @@ typedef struct lii_kafka_topic {
     struct {
         int64_t current, previous; /* half of the UUID; 0: unknown */
         uint64_t seen_ms;          /* when the request was sent that has last returned current, by lii_kafka_real_ms */
-        uint64_t distrusted_ms;    /* until then, the group's offsets may be those of the previous topic */
     } id;                          /* topic_id.c */
     char name[LII_KAFKA_TOPIC_MOST + 1];
 } lii_kafka_topic;
@@ -165,7 +164,7 @@ typedef struct lii_kafka_lane {
     uint64_t until_ms;      /* the deadline of its revocation; 0: it is ours */
     lii_owed owed;          /* its end or a record, since a lookup of the end has failed */
     uint64_t rewound_ms;    /* when it last went back to offset 0, by lii_kafka_real_ms; 0: never */
-    int64_t topic_id;       /* of the topic in which this process has last read it */
+    int64_t topic_id;       /* of the topic that its offsets belong to; 0: unknown */
     struct {
         rd_kafka_resp_err_t err; /* 0: the next batch is not known to be damaged */
         int64_t offset;
@@ -251,7 +250,9 @@ typedef struct lii_kafka {
     struct {
         rd_kafka_queue_t *results; /* NULL until the client's first request */
         uint64_t asked_ms;         /* by lii_kafka_real_ms */
+        uint32_t cluster;          /* a hash of its ID */
         int32_t is_asking;
+        int32_t is_doubted;  /* there has been a sign of a change since the last request */
     } ids;                   /* topic_id.c */
     lii_metadata *metadata;  /* of li_consume: the one that is being written; otherwise NULL */
     int32_t is_held;         /* that consumer is paused or stopping */
@@ -303,9 +304,13 @@ int lii_kafka_topic_check_update(lii_kafka *k); /* returns 1 if the error of a t
 void lii_kafka_topic_check_show(const lii_kafka *k);
 
 /* ---- topic_id.c */
-void lii_kafka_topic_ids_check(lii_kafka *k);                 /* does not wait */
-void lii_kafka_topic_ids_end(lii_kafka *k);                   /* before the client's last commit */
-int lii_kafka_topic_ids_distrust(const lii_kafka_lane *lane); /* 1: it starts at 0, whatever the group's offset is */
+void lii_kafka_topic_ids_refresh(lii_kafka *k); /* at each assignment; it also begins the checks */
+int lii_kafka_topic_ids_are_awaited(const lii_kafka *k);
+void lii_kafka_topic_ids_check(lii_kafka *k); /* does not wait */
+void lii_kafka_topic_ids_end(lii_kafka *k);
+/* Sets the topic_id of a newly assigned lane. Returns 1 if the commit is of a deleted topic. */
+int lii_kafka_topic_id_inherit(lii_kafka *k, lii_kafka_lane *lane, const rd_kafka_topic_partition_t *committed);
+void lii_kafka_topic_id_write(const lii_kafka *k, const lii_kafka_lane *lane, rd_kafka_topic_partition_t *commit);
 
 /* ---- settings.c */
 void lii_kafka_configure_consumer(lii_kafka *k, const li_kafka_options *options); /* the defaults of li_consume */

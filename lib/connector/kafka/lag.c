@@ -102,8 +102,11 @@ static void begin_owing(const lii_kafka *k, lii_kafka_lane *lane)
         lane->owed.deadline_ns = fetch_end_ns;
 }
 
-static void take_end(const lii_kafka *k, lii_kafka_lane *lane, const rd_kafka_topic_partition_t *result)
+/* A deleted topic fails the lookup, and its successor answers again. */
+static void take_end(lii_kafka *k, lii_kafka_lane *lane, const rd_kafka_topic_partition_t *result)
 {
+    if (result->err != lane->lookup_err)
+        k->ids.is_doubted = 1;
     lane->lookup_err = result->err;
     lane->end = result->err ? -1 : result->offset;
     if (!result->err)

@@ -1,13 +1,18 @@
-/* metadata.c - writes and reads the format of metadata.h, for progress.c and resume.c. It does no I/O. */
+/* metadata.c - writes and reads the format of metadata.h, for progress.c, resume.c and topic_id.c. It does no I/O. */
 #include "connector/kafka/metadata.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/base64.h"
 #include "base/slice.h"
 
 enum { PREFIX_LEN = sizeof LII_METADATA_PREFIX - 1, WORD = 4, NUMBER_MOST = 10 };
-enum { BYTES_MOST = (LII_METADATA_MOST - PREFIX_LEN) / 4 * 3, GAP_BYTES_MOST = BYTES_MOST - NUMBER_MOST - 2 * WORD };
+enum { BYTES_MOST = (LII_METADATA_MOST - PREFIX_LEN) / 4 * 3 };
+enum { GAP_BYTES_MOST = (LII_METADATA_MOST - PREFIX_LEN - LII_TOPIC_TAG_LEN) / 4 * 3 - NUMBER_MOST - 2 * WORD };
+enum { ID_DIGITS = 16 };
 enum { HAS_KEY = 1, HAS_PAST = 2, INTERRUPTIONS_MOST = 15, CRASHES_MOST = 3 };
 
 _Static_assert(BYTES_MOST / (1 + WORD) < LII_GAP_KEYS, "the set of keys never fills up");
@@ -238,4 +243,33 @@ int lii_metadata_is_finished(lii_metadata *m, lii_gap *record)
         return 0;
     }
     return record->offset >= m->offset && record->offset <= m->last && *entry_of(m, record->key) == 0;
+}
+
+/* ---- the topic tag */
+
+void lii_topic_tag_write(char tag[LII_TOPIC_TAG_LEN + 1], uint32_t cluster, int64_t topic_id)
+{
+    snprintf(tag, LII_TOPIC_TAG_LEN + 1, "@%08" PRIx32 "%016" PRIx64, cluster, (uint64_t)topic_id);
+}
+
+li_slice lii_topic_tag_remove(li_slice text)
+{
+    if (text.len >= LII_TOPIC_TAG_LEN && text.ptr[text.len - LII_TOPIC_TAG_LEN] == '@')
+        text.len -= LII_TOPIC_TAG_LEN;
+    return text;
+}
+
+/* A mirror copies commits to another cluster, where the same records are in a topic with another ID. */
+int64_t lii_topic_tag_read(li_slice text, uint32_t cluster)
+{
+    char digits[ID_DIGITS + 1] = "";
+    char expected[LII_TOPIC_TAG_LEN + 1];
+    int64_t topic_id;
+
+    if (text.len < LII_TOPIC_TAG_LEN)
+        return 0;
+    memcpy(digits, text.ptr + text.len - ID_DIGITS, ID_DIGITS);
+    topic_id = (int64_t)strtoull(digits, NULL, 16);
+    lii_topic_tag_write(expected, cluster, topic_id);
+    return memcmp(text.ptr + text.len - LII_TOPIC_TAG_LEN, expected, LII_TOPIC_TAG_LEN) == 0 ? topic_id : 0;
 }

@@ -10,7 +10,10 @@
  *     number  4 times its distance from the previous gap or the offset, plus 1 if it has a key, plus 2 if it has a past
  *     word    the key's hash, if any
  *     number  the past, if any: attempts * 64 + interruptions * 4 + crashes
- *   word    a checksum of these bytes, the offset, the group and the partition, so that a copied text is void */
+ *   word    a checksum of these bytes, the offset, the group and the partition, so that a copied text is void
+ *
+ * A topic tag may follow that text, or stand alone. It names the topic that the offset belongs to: "@", 8 hexadecimal
+ * digits of a hash of the cluster's ID, and the last 16 of the topic's ID. Releases before 0.10 ignore a text that has one. */
 #ifndef LII_CONNECTOR_KAFKA_METADATA_H
 #define LII_CONNECTOR_KAFKA_METADATA_H
 
@@ -21,6 +24,7 @@
 
 /* The first is the default of the broker's offset.metadata.max.bytes. */
 enum { LII_METADATA_MOST = 4096, LII_GAPS_MOST = 2048, LII_GAP_KEYS = 1024 };
+enum { LII_TOPIC_TAG_LEN = 25 };
 
 typedef struct lii_gap {
     int64_t offset;
@@ -55,5 +59,9 @@ int lii_metadata_is_ours(li_slice text); /* by its prefix */
 int lii_metadata_read(lii_metadata *m, li_slice text);
 /* Call it for each record, in order. An unfinished one gets its past. */
 int lii_metadata_is_finished(lii_metadata *m, lii_gap *record);
+
+void lii_topic_tag_write(char tag[LII_TOPIC_TAG_LEN + 1], uint32_t cluster, int64_t topic_id);
+int64_t lii_topic_tag_read(li_slice text, uint32_t cluster); /* 0: the text has no tag of this cluster */
+li_slice lii_topic_tag_remove(li_slice text);
 
 #endif

@@ -104,7 +104,7 @@ int lii_kafka_progress_measure(lii_kafka *k, lii_kafka_lane *lane)
     return 1;
 }
 
-/* After a clean stop without gaps, the commit is an ordinary one. */
+/* After a clean stop without gaps, the commit gets no text from here. */
 void lii_kafka_progress_write(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_topic_partition_t *commit)
 {
     lii_kafka_progress *p = &lane->progress;
@@ -171,6 +171,8 @@ void lii_kafka_progress_committed(lii_kafka *k, lii_kafka_lane *lane, rd_kafka_r
     int is_refused = err == RD_KAFKA_RESP_ERR_OFFSET_METADATA_TOO_LARGE ||
                      err == RD_KAFKA_RESP_ERR_INVALID_COMMIT_OFFSET_SIZE || err == RD_KAFKA_RESP_ERR_INVALID_REQUEST;
 
+    if (is_refused && !k->metadata) /* a mapping sends only the topic tag, and the refused commit is reported */
+        atomic_store(&k->consumer->metadata, LII_METADATA_FAILS);
     if (!sends_metadata(k))
         return;
     warn_of_overflow(k, lane);

@@ -11,16 +11,17 @@ enum { SEEKS_MOST = 10, WAITING_MOST = 256 << 20 }; /* the second is in bytes, b
 void lii_kafka_resume_begin(lii_kafka *k, lii_kafka_lane *lane, const rd_kafka_topic_partition_t *committed)
 {
     lii_kafka_progress *p = &lane->progress;
+    li_slice text = lii_topic_tag_remove(lii_piece(committed->metadata, committed->metadata_size));
     int untried = LII_METADATA_UNTRIED;
 
     if (!k->metadata)
         return;
     p->n_changes = 1; /* is_open must be stored before the first record can crash the process */
     p->n_awaited = 1;
-    if (committed->metadata_size == 0)
+    if (text.len == 0)
         return;
     lii_metadata_begin(k->metadata, lii_kafka_place(k, lane), committed->offset);
-    if (!lii_metadata_read(k->metadata, lii_piece(committed->metadata, committed->metadata_size))) {
+    if (!lii_metadata_read(k->metadata, text)) {
         lii_kafka_report(
             k->host, LI_SOURCE_WARNING, lane, 0,
             "the commit's metadata is of another program, group or offset, so all records from offset %lld will run",

@@ -1,6 +1,7 @@
 /* test_kafka_metadata.c - the format in which a consumer commits its finished records, against a model of a partition. */
 #include <stdlib.h>
 
+#include "base/slice.h"
 #include "connector/kafka/metadata.h"
 #include "support/fixture.h"
 
@@ -54,7 +55,7 @@ START_TEST(test_exactly_the_finished_records_are_skipped)
     for (unsigned seed = 0; seed < 240; seed++) {
         make_partition(seed);
         write_partition();
-        ck_assert_uint_le(text.len, LII_METADATA_MOST);
+        ck_assert_uint_le(text.len + LII_TOPIC_TAG_LEN, LII_METADATA_MOST);
         ck_assert(written.last == records[RECORDS - 1].offset || written.n_gaps > 300);
         ck_assert(read_back(PLACE, records[0].offset));
         for (int i = 0; i < RECORDS; i++) {
@@ -111,6 +112,26 @@ START_TEST(test_version_1_stays_readable)
 }
 END_TEST
 
+START_TEST(test_a_topic_tag_follows_the_text_or_stands_alone)
+{
+    li_slice plain = LII_S("li1:2QQB782rAAvdUTWUyQIAPyRM");
+    li_slice tagged = LII_S("li1:2QQB782rAAvdUTWUyQIAPyRM@0000004dfffffffffffffffe");
+    char tag[LII_TOPIC_TAG_LEN + 1];
+
+    lii_topic_tag_write(tag, 77, -2);
+    ck_assert_str_eq(tag, tagged.ptr + plain.len);
+    ck_assert_int_eq(lii_topic_tag_read(lii_slice(tag, LI_Z), 77), -2);
+    ck_assert_int_eq(lii_topic_tag_read(tagged, 77), -2);
+    ck_assert_int_eq(lii_topic_tag_read(tagged, 78), 0);
+    ck_assert_int_eq(lii_topic_tag_read(plain, 77), 0);
+    ck_assert_uint_eq(lii_topic_tag_remove(lii_slice(tag, LI_Z)).len, 0);
+    ck_assert_uint_eq(lii_topic_tag_remove(tagged).len, plain.len);
+    ck_assert_uint_eq(lii_topic_tag_remove(plain).len, plain.len);
+    lii_metadata_begin(&found, PLACE, 1000);
+    ck_assert(!lii_metadata_read(&found, tagged)); /* as 0.9 reads it */
+}
+END_TEST
+
 Suite *suite_kafka_metadata(void);
 Suite *suite_kafka_metadata(void)
 {
@@ -120,6 +141,7 @@ Suite *suite_kafka_metadata(void)
     tcase_add_test(tcase, test_exactly_the_finished_records_are_skipped);
     tcase_add_test(tcase, test_a_moved_damaged_or_shortened_text_is_void);
     tcase_add_test(tcase, test_version_1_stays_readable);
+    tcase_add_test(tcase, test_a_topic_tag_follows_the_text_or_stands_alone);
     suite_add_tcase(suite, tcase);
     return suite;
 }
