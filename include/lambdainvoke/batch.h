@@ -56,10 +56,12 @@ LI_API int32_t li_batch_each(li_invocation *invocation, li_record_handler handle
 LI_API li_status li_batch_read(li_invocation *invocation, size_t *n, li_error *err);
 
 /* Get a record by its index, or NULL if the batch has no such record. The record then counts as read, which
- * li_batch_respond takes for handled. Threads: those of the handler; several at once after li_batch_read. */
+ * li_batch_respond takes for handled. Getting the first record again begins a new pass, in which all others are unread.
+ * Threads: those of the handler; several at once after li_batch_read. */
 LI_API const li_batch_record *li_batch_get(li_invocation *invocation, size_t index);
 
-/* Get a record as li_batch_get does, but leave it unread. Use it to look at records before you handle them.
+/* Get a record as li_batch_get does, but leave it unread. Use it to look at records before you handle them,
+ * and to get a record for li_batch_fail after you have handled them all.
  * Threads: as for li_batch_get. */
 LI_API const li_batch_record *li_batch_peek(li_invocation *invocation, size_t index);
 

@@ -59,56 +59,56 @@ class record
     }
     bytes value() const noexcept
     {
-        return bytes(record_->value);
+        return bytes(get()->value);
     }
     bytes key() const noexcept
     {
-        return bytes(record_->key);
+        return bytes(get()->key);
     }
     bytes id() const noexcept
     {
-        return bytes(record_->id);
+        return bytes(get()->id);
     }
     bytes partition() const noexcept
     {
-        return bytes(record_->partition);
+        return bytes(get()->partition);
     }
     bytes position() const noexcept
     {
-        return bytes(record_->position);
+        return bytes(get()->position);
     }
     bytes routing_key() const noexcept
     {
-        return bytes(record_->routing_key);
+        return bytes(get()->routing_key);
     }
     bytes exchange() const noexcept
     {
-        return bytes(record_->exchange);
+        return bytes(get()->exchange);
     }
     bytes reply_to() const noexcept
     {
-        return bytes(record_->reply_to);
+        return bytes(get()->reply_to);
     }
     bytes correlation_id() const noexcept
     {
-        return bytes(record_->correlation_id);
+        return bytes(get()->correlation_id);
     }
     bytes content_type() const noexcept
     {
-        return bytes(record_->content_type);
+        return bytes(get()->content_type);
     }
     /* The value of the last header of this name, or an absent value if no header has it. */
     bytes header(const std::string &name) const noexcept
     {
-        const li_record_attribute *found = li_batch_header(record_, name.c_str());
+        const li_record_attribute *found = li_batch_header(get(), name.c_str());
         return found ? bytes(found->value) : bytes();
     }
     std::vector<record_header> headers() const
     {
         std::vector<record_header> all;
-        all.reserve(record_->n_headers);
-        for (size_t i = 0; i < record_->n_headers; i++) {
-            const li_record_attribute &each = record_->headers[i];
+        all.reserve(get()->n_headers);
+        for (size_t i = 0; i < get()->n_headers; i++) {
+            const li_record_attribute &each = get()->headers[i];
             all.push_back({ bytes(each.name), bytes(each.type), bytes(each.value) });
         }
         return all;
@@ -116,31 +116,35 @@ class record
     /* When it was sent, or the epoch if that is unknown. A producer can set a time that nanoseconds cannot hold. */
     std::chrono::time_point<std::chrono::system_clock, std::chrono::milliseconds> time() const noexcept
     {
-        const std::chrono::milliseconds since_epoch(static_cast<int64_t>(record_->time_ms));
+        const std::chrono::milliseconds since_epoch(static_cast<int64_t>(get()->time_ms));
         return std::chrono::time_point<std::chrono::system_clock, std::chrono::milliseconds>(since_epoch);
     }
     uint32_t attempt() const noexcept
     {
-        return record_->attempt;
+        return get()->attempt;
     }
     uint32_t index() const noexcept
     {
-        return record_->index;
+        return get()->index;
     }
     const li_batch_record *get() const noexcept
     {
-        return record_;
+        return invocation_ ? li_batch_get(invocation_, record_->index) : record_;
     }
 
   private:
+    friend class batch;
+
     const li_batch_record *record_;
+    li_invocation *invocation_ = nullptr; /* of a batch, in which each access counts as a read */
 };
 
 /* The records of one call, in the order of their partitions. A copy is valid as long as they are. Only one thread at a
  * time may call next and fail.
  *
- * A record counts as read when an iterator, an index or next has given it out. Once a record has failed, the unread ones
- * run again, so a handler may return at its first failure. */
+ * Once a record has failed, the unread ones run again, so a handler may return at its first failure. A record counts as
+ * read when an iterator or next returns it, or when a method of it or of its copy is called. Reading the first record
+ * again begins a new pass, as with li_batch_get. */
 class batch
 {
   public:
@@ -158,7 +162,7 @@ class batch
         const_iterator() noexcept = default;
         reference operator*() const noexcept
         {
-            li_batch_get(invocation_, at_->index());
+            at_->get();
             return *at_;
         }
         pointer operator->() const noexcept
@@ -188,11 +192,11 @@ class batch
         }
         const_iterator operator++(int) noexcept
         {
-            return { invocation_, at_++ };
+            return const_iterator(at_++);
         }
         const_iterator operator--(int) noexcept
         {
-            return { invocation_, at_-- };
+            return const_iterator(at_--);
         }
         friend const_iterator operator+(const_iterator it, difference_type n) noexcept
         {
@@ -238,11 +242,10 @@ class batch
       private:
         friend class batch;
 
-        const_iterator(li_invocation *invocation, const record *at) noexcept : invocation_(invocation), at_(at)
+        explicit const_iterator(const record *at) noexcept : at_(at)
         {
         }
 
-        li_invocation *invocation_ = nullptr;
         const record *at_ = nullptr;
     };
 
@@ -252,15 +255,15 @@ class batch
         internal::checked(li_batch_read, invocation, &n);
         records_.reserve(n);
         for (size_t i = 0; i < n; i++)
-            records_.emplace_back(li_batch_peek(invocation, i));
+            records_.emplace_back(li_batch_peek(invocation, i)).invocation_ = invocation;
     }
     const_iterator begin() const noexcept
     {
-        return { invocation_, records_.data() };
+        return const_iterator(records_.data());
     }
     const_iterator end() const noexcept
     {
-        return { invocation_, records_.data() + records_.size() };
+        return const_iterator(records_.data() + records_.size());
     }
     size_t size() const noexcept
     {
@@ -269,13 +272,12 @@ class batch
     /* Throws std::out_of_range for a wrong index. */
     const record &operator[](size_t index) const
     {
-        li_batch_get(invocation_, index);
         return records_.at(index);
     }
-    /* The same, but the record stays unread. */
-    const record &peek(size_t index) const
+    /* The same, but the methods of the result leave the record unread. */
+    record peek(size_t index) const
     {
-        return records_.at(index);
+        return record(records_.at(index).record_);
     }
     /* Unlike an iterator, this skips the records that a failure holds back (li_batch_next). */
     std::optional<record> next() const noexcept
@@ -288,22 +290,22 @@ class batch
     /* Fails one record. The later records of its key run again after it. The others succeed if the handler reads them. */
     void fail(const record &failed, const std::string &message) const noexcept
     {
-        li_batch_fail(invocation_, failed.get(), message.c_str());
+        li_batch_fail(invocation_, failed.record_, message.c_str());
     }
     void fail(const record &failed, const no_retry &why) const noexcept
     {
         li_invocation_no_retry(invocation_);
-        li_batch_fail(invocation_, failed.get(), why.what());
+        li_batch_fail(invocation_, failed.record_, why.what());
     }
     void fail(const record &failed, const retry_after &why) const noexcept
     {
         li_invocation_retry_after(invocation_, internal::milliseconds(why.delay()));
-        li_batch_fail(invocation_, failed.get(), why.what());
+        li_batch_fail(invocation_, failed.record_, why.what());
     }
     void fail(const record &failed, const snooze &why) const noexcept
     {
         li_invocation_snooze(invocation_, internal::milliseconds(why.delay()));
-        li_batch_fail(invocation_, failed.get(), "the record snoozes");
+        li_batch_fail(invocation_, failed.record_, "the record snoozes");
     }
 
   private:

@@ -25,6 +25,7 @@ typedef struct batch_state {
     int has_marks;      /* its loan had them at the first read */
     int has_started;    /* a loop has got a record */
     int is_each;        /* that loop is li_batch_each, which restarts the timeout */
+    atomic_uint pass;   /* of li_batch_get over the records, from 1; several threads may call that */
     size_t next;        /* the index at which li_batch_next goes on */
     char *message;      /* why reading or the first record has failed; may be NULL */
     lii_table failures; /* the earliest failed record of each partition or FIFO group */
@@ -95,7 +96,7 @@ static batch_state *batch_state_new(li_invocation *invocation)
 
     if (!b)
         return (batch_state *)(uintptr_t)&batch_without_memory;
-    *b = (batch_state){ .base = { batch_state_free }, .records.allocator = allocator };
+    *b = (batch_state){ .base = { batch_state_free }, .records.allocator = allocator, .pass = 1 };
     lii_table_init(&b->failures, allocator);
     loan = lock_records_loan(invocation);
     b->status = loan ? loan->read(loan, &b->records) : LI_E_NOTSUP;
@@ -155,13 +156,21 @@ const li_batch_record *li_batch_peek(li_invocation *invocation, size_t index)
     return index < b->records.n ? &b->records.all[index]->record : NULL;
 }
 
+static int is_read(const batch_state *b, size_t index)
+{
+    return atomic_load(&b->records.all[index]->pass) == atomic_load(&b->pass);
+}
+
+/* Only the last pass counts, because an earlier one may only have measured or copied the records. */
 const li_batch_record *li_batch_get(li_invocation *invocation, size_t index)
 {
-    const batch_state *b = batch_state_of(invocation);
+    batch_state *b = batch_state_of(invocation);
 
     if (index >= b->records.n)
         return NULL;
-    atomic_store_explicit(&b->records.all[index]->is_read, 1, memory_order_relaxed);
+    if (index == 0 && is_read(b, 0))
+        atomic_fetch_add(&b->pass, 1);
+    atomic_store_explicit(&b->records.all[index]->pass, atomic_load(&b->pass), memory_order_relaxed);
     return &b->records.all[index]->record;
 }
 
@@ -531,7 +540,7 @@ static void fail_unreached(batch_state *b, li_invocation *invocation)
     if (!has_loop && !b->has_failure)
         return;
     while ((record = next_record(b)) != NULL) {
-        if (!has_loop && atomic_load_explicit(&b->records.all[record->index]->is_read, memory_order_relaxed))
+        if (!has_loop && is_read(b, record->index))
             continue;
         fail_record(b, record, LII_S("the handler responded before it had read all records"));
         tell_consumer(b, invocation, record, NULL);

@@ -64,7 +64,7 @@ static void write_copy(lii_record_copy *copy, const li_batch_record *r, li_slice
     copy->identifier = copy_slice(&at, identifier);
     copy->properties = copy_slice(&at, properties);
     copy->is_failed = 0;
-    atomic_init(&copy->is_read, 0);
+    atomic_init(&copy->pass, 0);
 }
 
 /* Blocks grow with the batch, so that a large one needs few allocations. */

@@ -14,8 +14,8 @@ typedef struct lii_record_copy {
     li_slice identifier; /* its name in a partial batch response */
     li_slice properties; /* as given to li_record_taker */
     uint32_t chain;      /* with LII_ORDER_CHAIN: it is the same in records that stay in order */
+    atomic_uint pass;    /* the last one in which li_batch_get has returned it; 0: none */
     uint8_t is_failed;
-    atomic_uchar is_read; /* li_batch_get has returned it, which a C++ batch may call on several threads */
     int16_t begins_block; /* of memory, which later records may share. The first record has one to itself */
 } lii_record_copy;
 

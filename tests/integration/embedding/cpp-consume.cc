@@ -252,8 +252,8 @@ static void a_batch_fails_single_records()
     assert(committed(topic) == 6);
 }
 
-/* The handler walks its batch with an iterator, a reverse iterator or an index, and returns at its one failure. */
-static void the_unread_records_of_a_batch_run_again(int way)
+/* The handler walks its batch with an iterator, a reverse iterator, an index or a copy, and returns at its one failure. */
+static void the_unread_records_of_a_batch_run_again(int way, bool measures_first, const std::string &bad)
 {
     texts shipped;
     bool has_failed = false;
@@ -261,7 +261,7 @@ static void the_unread_records_of_a_batch_run_again(int way)
     li_local_stream *topic = create_topic(engine, "orders", { "a", "b", "c", "d", "e" });
     const auto handler = [&](const batch &orders) {
         const auto fails = [&](const record &order) {
-            if (order.value() == "c" && !std::exchange(has_failed, true)) {
+            if (order.value() == bad && !std::exchange(has_failed, true)) {
                 orders.fail(order, "the connection is lost");
                 return true;
             }
@@ -269,6 +269,12 @@ static void the_unread_records_of_a_batch_run_again(int way)
             return false;
         };
         assert(orders.peek(orders.size() - 1).value().has_value());
+        for (size_t i = 0; measures_first && i < orders.size(); i++)
+            assert(orders[i].value().size() == 1);
+        if (way == 3) {
+            const std::vector<record> copy(orders.begin(), orders.end());
+            (void)std::any_of(copy.begin(), copy.end(), fails);
+        }
         if (way == 0)
             (void)std::any_of(orders.begin(), orders.end(), fails);
         if (way == 1)
@@ -282,6 +288,26 @@ static void the_unread_records_of_a_batch_run_again(int way)
     engine.advance(10s);
     std::sort(shipped.begin(), shipped.end());
     assert((shipped == texts{ "a", "b", "c", "d", "e" }));
+    assert(committed(topic) == 5);
+}
+
+static void a_bulk_handler_repeats_only_its_failed_records()
+{
+    texts written;
+    lambdainvoke::engine engine;
+    li_local_stream *topic = create_topic(engine, "orders", { "a", "b", "c", "d", "e" });
+    const auto handler = [&](const batch &orders) {
+        for (const record &order : orders)
+            written.push_back(order.value());
+        if (orders.size() < 5)
+            return;
+        orders.fail(orders[0], "deadlock");
+        orders.fail(orders[2], "deadlock at " + std::string(orders[2].value()));
+    };
+    engine.consume("orders", handler, consume_options().batch(5));
+    engine.advance(10s);
+    std::sort(written.begin(), written.end());
+    assert((written == texts{ "a", "a", "b", "c", "c", "d", "e" }));
     assert(committed(topic) == 5);
 }
 
@@ -364,8 +390,12 @@ try {
     a_stop_finishes_and_commits_the_running_record();
     each_record_gives_a_partial_batch_response();
     a_batch_fails_single_records();
-    for (int way = 0; way < 3; way++)
-        the_unread_records_of_a_batch_run_again(way);
+    for (int way = 0; way < 4; way++)
+        the_unread_records_of_a_batch_run_again(way, false, "c");
+    for (int way : { 0, 2, 3 })
+        for (const char *bad : { "a", "c" })
+            the_unread_records_of_a_batch_run_again(way, true, bad);
+    a_bulk_handler_repeats_only_its_failed_records();
     each_parallel_call_has_its_own_cold_start();
     a_record_responds_later();
     a_batch_responds_later();

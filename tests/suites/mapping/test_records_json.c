@@ -231,6 +231,12 @@ static int32_t misbehave(li_invocation *invocation, void *environment, void *use
     } else if (strcmp(name, "unread") == 0) {
         li_batch_peek(invocation, 2);
         li_batch_fail(invocation, li_batch_get(invocation, 0), NULL);
+    } else if (strcmp(name, "twice") == 0 || strcmp(name, "bulk") == 0) {
+        for (size_t i = 0; li_batch_get(invocation, i); i++)
+            continue;
+        if (strcmp(name, "twice") == 0)
+            li_batch_get(invocation, 0);
+        li_batch_fail(invocation, li_batch_get(invocation, 2), NULL);
     } else if (strcmp(name, "backwards") == 0) {
         li_batch_fail(invocation, li_batch_get(invocation, 3), NULL);
         li_batch_get(invocation, 2);
@@ -248,6 +254,8 @@ START_TEST(test_an_unusual_handler_acknowledges_no_record_by_accident)
     static const char *const cases[][2] = {
         { "early", FAILURES(ITEM("2") "," ITEM("3") "," ITEM("4")) },
         { "unread", FAILURES(ITEM("1") "," ITEM("2") "," ITEM("3") "," ITEM("4")) },
+        { "twice", FAILURES(ITEM("2") "," ITEM("3") "," ITEM("4")) },
+        { "bulk", FAILURES(ITEM("3")) },
         { "backwards", FAILURES(ITEM("1") "," ITEM("2") "," ITEM("4")) },
         { "unknown", "no such record" },
         { "failed", "Boom" },
