@@ -393,14 +393,32 @@ def restarts_lose_nothing(rabbit, word, dead_letters):
     assert moved == set(bodies)
 
 
-def an_overdue_message_waits_without_a_queue(rabbit):
-    rabbit.fill("denied", ["good late"], queue_type="quorum", delivery_limit=20)
+def consume_overdue(rabbit, queue, body):
+    """The consumer's login has the queue's name, and may declare nothing."""
+    rabbit.fill(queue, [body], queue_type="quorum", delivery_limit=20)
     for _ in range(14):
         with rabbit.channel() as channel:
-            channel.basic_reject(wait_until("the message", lambda c=channel: c.basic_get("denied")[0]).delivery_tag)
-    rabbit.call('rabbit_auth_backend_internal, add_user, [<<"reader">>, <<"pw">>, <<"test">>]')
-    rabbit.call('rabbit_auth_backend_internal, set_permissions, [<<"reader">>, <<"/">>, <<"^$">>, <<".*">>, <<".*">>, <<"test">>]')
-    with Consumer(rabbit.uri.replace("test:test", "reader:pw"), 2, "denied", "") as consumer:
+            channel.basic_reject(wait_until("the message", lambda c=channel: c.basic_get(queue)[0]).delivery_tag)
+    rabbit.call(f'rabbit_auth_backend_internal, add_user, [<<"{queue}">>, <<"pw">>, <<"test">>]')
+    rabbit.call(f'rabbit_auth_backend_internal, set_permissions, [<<"{queue}">>, <<"/">>, <<"^$">>, <<".*">>, <<".*">>, <<"test">>]')
+    return Consumer(rabbit.uri.replace("test:test", f"{queue}:pw"), 2, queue, "")
+
+
+def a_refused_move_prevents_a_new_subscription(rabbit):
+    with consume_overdue(rabbit, "cut", "good late") as consumer:
+        consumer.wait_for_log("restarts can make the broker delete")
+        rabbit.call('rabbit_networking, close_all_user_connections, [<<"cut">>, "test"]')
+        consumer.wait_for_log("takes no messages until")
+        consumer.wait_for_health("no dead-letter destination takes")
+        rabbit.wait_for_depth("cut", 1)
+        rabbit.fill("cut-dead", queue_type="quorum")
+        rabbit.wait_for_depth("cut-dead", 2)
+        rabbit.send_until_run(consumer, "", "cut", "good new")
+    assert not consumer.runs("good late")
+
+
+def an_overdue_message_waits_without_a_queue(rabbit):
+    with consume_overdue(rabbit, "denied", "good late") as consumer:
         consumer.wait_for_log("ACCESS_REFUSED")
         consumer.wait_for_health("no dead-letter destination takes")
         rabbit.fill("denied-dead", queue_type="quorum")
@@ -426,6 +444,7 @@ def rabbitmq_limits(env):
     rabbit = Rabbit(env)
     side_by_side([(restarts_lose_nothing, rabbit, "poison", ""), (restarts_lose_nothing, rabbit, "poison", "absent"),
                   (restarts_lose_nothing, rabbit, "crash", ""), (restarts_lose_nothing, rabbit, "crash", "named"),
+                  (a_refused_move_prevents_a_new_subscription, rabbit),
                   (an_overdue_message_waits_without_a_queue, rabbit), (queue_dead_letters_needs_no_exchange, rabbit)])
     a_huge_message_is_not_rejected(rabbit)
 

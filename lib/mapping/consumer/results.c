@@ -87,11 +87,21 @@ void lii_task_count_letter(lii_consumer *c, const lii_task *task)
     p->failures.n_given_up++;
 }
 
+/* Only a source with overdue records has a limit of deliveries after which it deletes a message. */
+static const char *describe_refusal(const lii_consumer *c, const lii_task *task)
+{
+    if (!c->settings->ops.count_overdue)
+        return "waits, because its dead letter was not taken";
+    if (task->plan.is_overdue && task->plan.partition->lost_ms != UINT64_MAX)
+        return "waits, because its dead letter was not taken, and the consumer takes no messages until it is. Fix the destination first, because restarts can make the broker delete the message";
+    return "waits, because its dead letter was not taken. Fix the destination first, because restarts can make the broker delete the message";
+}
+
 void lii_task_keep_letter(lii_consumer *c, lii_task *task, const char *error, uint64_t now_ms)
 {
     lii_poller *p = c->poller;
 
-    report(c, LII_INCIDENT_WARNING, task, "waits, because its dead letter was not taken", error);
+    report(c, LII_INCIDENT_WARNING, task, describe_refusal(c, task), error);
     lii_mapping_measure(p->mapping, "DestinationDeliveryFailures", 1);
     lii_plan_task_failed(&p->plan, &task->plan, LII_FAILURE_COUNTED, UINT64_MAX, now_ms);
 }

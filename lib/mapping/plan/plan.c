@@ -324,6 +324,15 @@ static int fetch(const lii_plan *p, lii_plan_partition *partition, uint64_t now_
     return lii_action_set(a, LII_ACTION_FETCH, partition, n);
 }
 
+/* Each new subscription would bring an overdue record closer to its deletion. A source subscribes again only after its
+ * lost partition is stopped, so that waits until the destination has a copy of each such record. */
+static int awaits_copies(const lii_plan *p, const lii_plan_partition *partition)
+{
+    int is_lost = partition->lost_ms != UINT64_MAX;
+
+    return is_lost && partition->tasks.n_overdue > 0 && p->is_wanted && !p->is_held;
+}
+
 static int partition_next(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
 {
     int is_leaving = lii_plan_is_leaving(p, partition);
@@ -332,6 +341,8 @@ static int partition_next(lii_plan *p, lii_plan_partition *partition, uint64_t n
 
     if (partition->state == LII_PARTITION_STOPPED)
         return partition->owes_stop && tell_stop(partition, a);
+    if (awaits_copies(p, partition))
+        return lii_keyed_copy_overdue(p, partition, now_ms, a);
     if ((is_leaving || p->is_held) && p->options.keys && lii_keyed_wind_down(p, partition, now_ms, a))
         return 1;
     if (gives_back && p->options.is_scaled && lii_plan_queue_give_back(partition, a))

@@ -88,7 +88,7 @@ typedef struct lii_plan_tasks {
     lii_plan_task *ready;   /* a heap, the oldest first */
     lii_plan_task *delayed; /* a heap by time */
     lii_plan_task *failing; /* the oldest that has failed */
-    size_t n, n_failing, n_retried, n_spent;
+    size_t n, n_failing, n_retried, n_spent, n_overdue;
     size_t n_ready;   /* those in that heap, with the later ones of their keys */
     size_t n_offered; /* its share of lii_plan.n_offered */
     uint64_t n_added, bytes_added;

@@ -215,6 +215,8 @@ static void remove_task(lii_plan *p, const lii_plan_task *t)
         all->n_retried--;
     if (t->is_spent)
         all->n_spent--;
+    if (t->is_overdue)
+        all->n_overdue--;
     if (t->has_failed)
         forget_failure(all, t);
     pass_key_on(p, t);
@@ -300,6 +302,7 @@ static void note_retry(const lii_plan *p, lii_plan_task *t)
 static void add_overdue(const lii_plan *p, lii_plan_task *t)
 {
     t->key = NULL;
+    t->partition->tasks.n_overdue++;
     count_attempt(p, t, LII_FAILURE_FINAL);
     note_retry(p, t);
     make_ready(t);
@@ -528,20 +531,26 @@ static int has_enough_work(const lii_plan *p, const lii_plan_partition *partitio
     return holds_much && has_share && p->n_running > p->parallel && partition->tasks.n_retried == 0;
 }
 
+static int hand_out_overdue(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
+{
+    lii_plan_task *t = lii_keyed_pop(&partition->tasks);
+
+    lii_keyed_set_out(t, now_ms);
+    t->next = NULL;
+    t->is_leading = 1;
+    p->n_running++;
+    a->tasks = t;
+    return lii_action_set(a, LII_ACTION_RUN, partition, 1);
+}
+
 /* Each end of the process brings an overdue record closer to its deletion. So it is fetched and handed out even when the
  * calls have no room. It is fetched singly, because a larger fetch would raise its source's prefetch. */
 static int next_overdue(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
 {
     lii_plan_task *t = partition->tasks.ready;
 
-    if (t && t->is_overdue && is_new_dead_letter(t)) {
-        lii_keyed_set_out(lii_keyed_pop(&partition->tasks), now_ms);
-        t->next = NULL;
-        t->is_leading = 1;
-        p->n_running++;
-        a->tasks = t;
-        return lii_action_set(a, LII_ACTION_RUN, partition, 1);
-    }
+    if (t && t->is_overdue && is_new_dead_letter(t))
+        return hand_out_overdue(p, partition, now_ms, a);
     if (p->n_overdue == 0 || lii_plan_is_over_budget(p, partition))
         return 0;
     p->n_overdue--;
@@ -568,6 +577,19 @@ int lii_keyed_next(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, 
     if (all->ready || has_enough_work(p, partition))
         return 0;
     return fetch_tasks(p, partition, p->n_startable, now_ms, a);
+}
+
+/* The other tasks are the broker's again, so they only wait to be dropped. */
+int lii_keyed_copy_overdue(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
+{
+    lii_plan_tasks *all = &partition->tasks;
+
+    lii_batches_offer(p, partition, 0);
+    while (all->delayed && lii_is_due(all->delayed->rank, now_ms, a))
+        make_ready(lii_tasks_pop(&all->delayed));
+    while (all->ready && !all->ready->is_overdue)
+        delay(lii_keyed_pop(all), UINT64_MAX);
+    return all->ready && hand_out_overdue(p, partition, now_ms, a);
 }
 
 int lii_keyed_wind_down(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)

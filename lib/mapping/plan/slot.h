@@ -65,6 +65,8 @@ int lii_keyed_next(lii_plan *plan, lii_plan_partition *partition, uint64_t now_m
 /* For a partition that is leaving or held: the next action, and whether it still has a task to run. */
 int lii_keyed_wind_down(lii_plan *plan, lii_plan_partition *partition, uint64_t now_ms, lii_action *action);
 int lii_keyed_must_finish(const lii_plan *plan, const lii_plan_partition *partition);
+/* The next action of a lost partition that still has overdue tasks. */
+int lii_keyed_copy_overdue(lii_plan *plan, lii_plan_partition *partition, uint64_t now_ms, lii_action *action);
 int lii_keyed_is_full(const lii_plan *plan, const lii_plan_partition *partition); /* it may fetch no more for now */
 lii_plan_task *lii_keyed_pop(lii_plan_tasks *tasks); /* takes the first of those that are ready */
 void lii_keyed_set_out(lii_plan_task *task, uint64_t now_ms);

@@ -1173,6 +1173,17 @@ static size_t write_high_count(char *out, size_t size, int index)
     return (size_t)amqp_encode_properties(AMQP_BASIC_CLASS, &p, (amqp_bytes_t){ size, out });
 }
 
+static void start_with_overdue_messages(int n, char where[40])
+{
+    rabbit_start(&alone.rabbit, n);
+    pthread_mutex_lock(&alone.rabbit.lock);
+    alone.rabbit.write_properties = write_high_count;
+    for (int i = 0; i < n; i++)
+        alone.rabbit.messages[i].is_again = 1;
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    snprintf(where, 40, "amqp://127.0.0.1:%d", alone.rabbit.port);
+}
+
 static atomic_int n_handled, n_letters, refuses_letters;
 
 static int32_t handle_after_letters(li_invocation *invocation, const li_batch_record *record, void *user)
@@ -1206,13 +1217,7 @@ START_TEST(test_a_message_moves_at_its_15th_delivery_before_any_other_runs)
     o.batch_size = _i == 1 ? 3 : 0;
     o.flags = _i == 2 ? LI_CONSUME_IN_ORDER : 0;
     atomic_store(&refuses_letters, _i == 3);
-    rabbit_start(&alone.rabbit, N);
-    pthread_mutex_lock(&alone.rabbit.lock);
-    alone.rabbit.write_properties = write_high_count;
-    for (int i = 0; i < N; i++)
-        alone.rabbit.messages[i].is_again = 1;
-    pthread_mutex_unlock(&alone.rabbit.lock);
-    snprintf(where, sizeof where, "amqp://127.0.0.1:%d", alone.rabbit.port);
+    start_with_overdue_messages(N, where);
     ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_engine_start(engine, 1, NULL), LI_OK);
     ck_assert_int_eq(li_consume(engine, li_part_amqp(), where, "orders", handle_after_letters, &o, NULL, NULL), LI_OK);
@@ -1228,6 +1233,66 @@ START_TEST(test_a_message_moves_at_its_15th_delivery_before_any_other_runs)
         ck_assert_int_eq(alone.rabbit.messages[i].is_acked, _i != 3 || (i != 4 && i != 5));
         ck_assert_int_eq(alone.rabbit.messages[i].n_rejected, 0);
     }
+}
+END_TEST
+
+static atomic_int n_warnings;
+
+static void count_lost_letters(void *self, int32_t level, const char *text, size_t len)
+{
+    (void)self;
+    (void)level;
+    if (memmem(text, len, "takes no messages until", 23) && memmem(text, len, "restarts can make", 17))
+        atomic_fetch_add(&n_warnings, 1);
+}
+
+static int count_subscriptions_and_acks(int *n_acked)
+{
+    int n;
+
+    pthread_mutex_lock(&alone.rabbit.lock);
+    n = alone.rabbit.n_subscriptions;
+    *n_acked = alone.rabbit.messages[4].is_acked + alone.rabbit.messages[5].is_acked;
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    return n;
+}
+
+/* The broker closes the channel as at its consumer_timeout. 1: in batches. 2: in order. 3: the engine stops meanwhile. */
+START_TEST(test_a_refused_move_prevents_a_new_subscription)
+{
+    enum { N = 8 };
+    li_consume_options o = { .size = sizeof o, .on_dead_letter = take_overdue, .prefetch = N };
+    static const li_logger_ops ops = { .size = sizeof ops, .version = 1, .name = "test", .line = count_lost_letters };
+    const li_logger logger = { &ops, NULL };
+    const li_engine_options engine_options = { .size = sizeof engine_options, .logger = &logger };
+    li_error err = LI_ERROR_INIT;
+    li_engine *engine;
+    char where[40];
+    int n_acked;
+
+    o.batch_size = _i == 1 ? 3 : 0;
+    o.flags = _i == 2 ? LI_CONSUME_IN_ORDER : 0;
+    atomic_store(&refuses_letters, 1);
+    start_with_overdue_messages(N, where);
+    ck_assert_int_eq(li_engine_new(&engine, &engine_options, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_start(engine, 1, NULL), LI_OK);
+    ck_assert_int_eq(li_consume(engine, li_part_amqp(), where, "orders", handle_after_letters, &o, NULL, NULL), LI_OK);
+    WAIT_UNTIL(atomic_load(&n_letters) >= 2);
+    pthread_mutex_lock(&alone.rabbit.lock);
+    RABBIT_SAY(alone.rabbit.peer, 1, "\0\x14\0\x28\1\x96\7TIMEOUT\0\0\0\0");
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    WAIT_UNTIL(atomic_load(&n_warnings) >= 2);
+    ck_assert_int_eq(count_subscriptions_and_acks(&n_acked), 1);
+    WAIT_UNTIL(li_engine_check_backends(engine, &err) != LI_OK);
+    check_contains(err.text, "no dead-letter destination takes");
+    if (_i != 3) {
+        atomic_store(&refuses_letters, 0);
+        WAIT_UNTIL(count_subscriptions_and_acks(&n_acked) == 2 && n_acked == 2);
+        WAIT_UNTIL(li_engine_check_backends(engine, NULL) == LI_OK);
+    }
+    ck_assert_int_eq(li_engine_stop(engine, 10000, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+    rabbit_stop(&alone.rabbit);
 }
 END_TEST
 
@@ -1437,6 +1502,7 @@ Suite *suite_amqp(void)
     tcase_add_test(t, test_a_limit_returns_the_extra_prefetch);
     tcase_add_test(t, test_a_message_has_a_lasting_name_and_only_its_own_deliveries);
     tcase_add_loop_test(t, test_a_message_moves_at_its_15th_delivery_before_any_other_runs, 0, 4);
+    tcase_add_loop_test(t, test_a_refused_move_prevents_a_new_subscription, 0, 4);
     tcase_add_test(t, test_an_explicit_prefetch_is_exact_and_ends_the_wait_of_a_batch);
     tcase_add_test(t, test_in_order_keeps_the_order_through_a_pause);
     tcase_add_test(t, test_the_prefetch_covers_the_batches_unless_they_are_too_large);
