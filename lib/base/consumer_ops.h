@@ -30,7 +30,8 @@ typedef struct lii_consumer_ops {
     int (*is_full)(void *self); /* the broker delivers no more until something is settled, so a batch need not wait */
 
     /* The overdue records that wait in the source, which each fetch takes first. The part of such a source always opens a
-     * destination for them, unless the consumer has a dead-letter callback. */
+     * destination for them, unless the consumer has a dead-letter callback. That destination chooses between two queues,
+     * so after a success it writes the queue's name into li_record.error. */
     size_t (*count_overdue)(void *self);
 
     /* LI_CONSUME_QUEUE_DEAD_LETTERS uses that destination, or else needs these two. */

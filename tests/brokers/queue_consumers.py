@@ -179,7 +179,7 @@ def a_dead_letter_waits_for_its_queue_and_is_unchanged(rabbit):
     login.write_text("u:pw\n")
     uri = f"amqps://localhost:{rabbit.env['RABBITMQ_TLS_PORT']}?cacertfile={rabbit.env['RABBITMQ_CERTIFICATE']}&loginfile={login}"
     with Consumer(uri, 2, "typed", "typed-dead") as consumer:
-        consumer.wait_for_log("the dead-letter queue typed-dead does not exist")
+        consumer.wait_for_log("the dead-letter queue typed-dead does not exist; create it. Until then, messages at their 15th delivery")
         consumer.wait_for_log("NO_ROUTE")
         rabbit.fill("typed-dead", queue_type="classic")
         properties, letter = rabbit.take("typed-dead")
@@ -386,6 +386,7 @@ def restarts_lose_nothing(rabbit, word, dead_letters):
         while consumer.poll() is None and not consumer.runs("poison") and "is a dead letter" not in consumer.read_log():
             time.sleep(0.05)        # wait_until would take the crash for a failure
         consumer.stop()
+        assert set(re.findall("is a dead letter(.*?):", consumer.read_log())) <= {f" in the queue {target}"}
         with contextlib.suppress(pika.exceptions.ChannelClosedByBroker):
             moved |= drain(rabbit, target)
         n_left = len(bodies) - len(moved)
@@ -420,6 +421,7 @@ def a_refused_move_prevents_a_new_subscription(rabbit):
 def an_overdue_message_waits_without_a_queue(rabbit):
     with consume_overdue(rabbit, "denied", "good late") as consumer:
         consumer.wait_for_log("ACCESS_REFUSED")
+        consumer.wait_for_log("-dead (consumer ")
         consumer.wait_for_health("no dead-letter destination takes")
         rabbit.fill("denied-dead", queue_type="quorum")
         assert rabbit.take("denied-dead")[1] == b"good late"

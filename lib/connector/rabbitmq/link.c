@@ -157,8 +157,8 @@ static void explain_stream(lii_rabbit *r)
 {
     if (!strstr(r->why, "invalid arg 'x-priority'"))
         return;
-    fail(r, LI_E_NOTSUP, "the queue is a RabbitMQ stream, which is not supported",
-         "a stream stores no position, so each restart would skip messages; use a quorum queue", LI_Z);
+    fail(r, LI_E_NOTSUP, "the queue is a RabbitMQ stream",
+         "streams are not supported, because each restart would skip messages; use a quorum queue", LI_Z);
 }
 
 static void subscribe(lii_rabbit *r)

@@ -38,6 +38,7 @@ typedef struct publisher {
     int is_blocked;
     li_status status; /* of the last letter or connection attempt */
     char why[800];
+    const char *queue; /* to which the last letter was published */
 } publisher;
 
 /* ---- the link's host */
@@ -205,6 +206,7 @@ static void publish_once(publisher *p, const char *queue, const li_record *recor
     int error;
 
     p->status = LI_OK;
+    p->queue = queue;
     p->is_awaited = 1;
     p->n_published++;
     error = write_letter(p->link, queue, record);
@@ -259,10 +261,11 @@ static void publish(publisher *p, const li_record *record)
     broker->again_ms = 0;
 }
 
+/* After a success, the record's error names the queue, as lii_consumer_ops.count_overdue requires. */
 static void finish_letter(const publisher *p, letter *l, li_status status, const char *why)
 {
-    if (status != LI_OK && l->record->error)
-        snprintf(l->record->error, l->record->error_size, "%s", why);
+    if (l->record->error)
+        snprintf(l->record->error, l->record->error_size, "%s", status == LI_OK ? p->queue : why);
     l->done(l->user, status);
     lii_free(&p->link->broker.allocator, l);
 }

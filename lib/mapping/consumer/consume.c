@@ -323,11 +323,12 @@ static li_status create_mapping(consume_call *call, li_mapping **mapping, li_err
 static li_status add_destination(consume_call *call, li_error *err)
 {
     char *target = call->request.on_failure;
-    size_t len = strnlen(target, sizeof call->request.on_failure - NAME_MOST - 2);
+    size_t room = NAME_MOST + sizeof " (consumer )";
+    size_t len = strnlen(target, sizeof call->request.on_failure - room);
 
     if (!call->request.destination.ops)
         return LI_OK;
-    snprintf(target + len, NAME_MOST + 2, "#%.*s", NAME_MOST, call->function);
+    snprintf(target + len, room, " (consumer %.*s)", NAME_MOST, call->function);
     call->settings->has_destination = 1;
     return li_destination_add(call->engine, target, LI_Z, &call->request.destination, err);
 }

@@ -26,10 +26,10 @@ static const char *error_of(const lii_task *task)
     return task->error ? task->error : li_strerror(LI_E_NOMEM);
 }
 
-/* error is NULL if the letter was taken. */
-static void post_result(lii_consumer *c, lii_task *task, const char *error)
+/* text is the error, or the queue that has taken an overdue record. It may be NULL. */
+static void post_result(lii_consumer *c, lii_task *task, lii_task_outcome outcome, const char *text)
 {
-    lii_task_set_result(c, task, error ? LII_TASK_FAILED : LII_TASK_DONE, error);
+    lii_task_set_result(c, task, outcome, text);
     lii_task_post(c, task);
 }
 
@@ -44,8 +44,10 @@ static void sent(lii_sending *sending, lii_send_result result)
 {
     dead_letter *letter = (dead_letter *)(void *)sending;
 
-    if (result != LII_SEND_ABANDONED)
-        post_result(letter->consumer, letter->task, result == LII_SEND_TAKEN ? NULL : lii_sending_why(sending));
+    if (result == LII_SEND_TAKEN)
+        post_result(letter->consumer, letter->task, LII_TASK_DONE, letter->task->plan.is_overdue ? sending->error : NULL);
+    else if (result != LII_SEND_ABANDONED)
+        post_result(letter->consumer, letter->task, LII_TASK_FAILED, lii_sending_why(sending));
     letter_free(letter);
 }
 
@@ -150,10 +152,10 @@ void lii_task_send_dead_letter(lii_consumer *c, lii_task *task)
         status = o->on_dead_letter(o->user, &copy->record, error_of(task));
         lii_free(c->poller->allocator, copy);
         if (status == LI_OK)
-            post_result(c, task, NULL);
+            post_result(c, task, LII_TASK_DONE, NULL);
     } else if (status == LI_OK) {
         status = send_letter(c, task, copy);
     }
     if (status != LI_OK)
-        post_result(c, task, li_strerror(status));
+        post_result(c, task, LII_TASK_FAILED, li_strerror(status));
 }

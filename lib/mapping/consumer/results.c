@@ -6,7 +6,7 @@
 #include "base/utf8.h"
 #include "mapping/consumer/consumer.h"
 
-enum { SAMPLES = 1024, REFUSED_MS = 1000, DELETED_AT_ONCE = 256, FINISH_MS = 1000 };
+enum { SAMPLES = 1024, REFUSED_MS = 1000, DELETED_AT_ONCE = 256, FINISH_MS = 1000, WHAT_SIZE = 300 };
 
 /* What the results of one turn add up to. */
 typedef struct tally {
@@ -69,19 +69,15 @@ static void finish_task(lii_poller *p, lii_task *task, tally *t)
     lii_plan_task_finished(&p->plan, &task->plan, task->result.duration_ns);
 }
 
-/* The program has not named the queue NAME-dead, so the log does. */
-static const char *describe_letter(const lii_consumer *c, const lii_task *task)
-{
-    if (!task->plan.is_overdue || c->settings->options.on_dead_letter)
-        return "is a dead letter";
-    return "is a dead letter, in dead_letters or else in the queue whose name has the suffix -dead";
-}
-
+/* The result of an overdue record names the queue that has taken it, because that may be NAME-dead. */
 void lii_task_count_letter(lii_consumer *c, const lii_task *task)
 {
     lii_poller *p = c->poller;
+    char what[WHAT_SIZE] = "is a dead letter";
 
-    report(c, LII_INCIDENT_DEAD_LETTER, task, describe_letter(c, task), task->error);
+    if (task->plan.is_overdue && task->result.error)
+        snprintf(what, sizeof what, "is a dead letter in the queue %s", task->result.error);
+    report(c, LII_INCIDENT_DEAD_LETTER, task, what, task->error);
     lii_poller_count(p, "OnFailureDestinationDeliveredEventCount", 1);
     lii_explore_note_dead_letters(p->engine, 1);
     p->failures.n_given_up++;
@@ -137,11 +133,16 @@ static void remember_attempts(const lii_consumer *c, lii_task *task)
     lii_task_remember(c, task, LII_MARK_NONE);
 }
 
-static const char *describe_wait(const lii_consumer *c)
+static void report_stuck(const lii_consumer *c, const lii_task *task)
 {
+    const char *cause = task->result.retry_after_ms == LII_RETRY_NEVER ? "has failed with no_retry" : "has no attempts left";
+    const char *other_option = "";
+    char what[WHAT_SIZE];
+
     if (lii_has_own_dead_letters(&c->settings->ops))
-        return "has no attempts left, and waits for a restart, because the consumer has no dead_letters or queue_dead_letters (LI_CONSUME_QUEUE_DEAD_LETTERS in C)";
-    return "has no attempts left, and waits for a restart, because the consumer has no dead_letters";
+        other_option = " or queue_dead_letters (LI_CONSUME_QUEUE_DEAD_LETTERS in C)";
+    snprintf(what, sizeof what, "%s, and waits for a restart, because the consumer has no dead_letters%s", cause, other_option);
+    report(c, LII_INCIDENT_WARNING, task, what, task->error);
 }
 
 static void take_failure(lii_consumer *c, lii_task *task, tally *t)
@@ -162,7 +163,7 @@ static void take_failure(lii_consumer *c, lii_task *task, tally *t)
     if (wait_ms != LII_RETRY_NEVER && !t->has_success)
         lii_breaker_note_failure(c, task, text_of(task->error));
     if (lii_plan_task_is_stuck(&p->plan, &task->plan))
-        report(c, LII_INCIDENT_WARNING, task, describe_wait(c), task->error);
+        report_stuck(c, task);
     else if (is_first && !task->plan.is_spent)
         report(c, LII_INCIDENT_RETRY, task, "has failed, and will be retried", task->error);
     else if (!task->plan.is_spent && lii_failure_logger(lii_mapping_logger(p->mapping)))

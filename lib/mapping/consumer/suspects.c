@@ -398,20 +398,23 @@ static void clear_others(lii_consumer *c, uint64_t now_ms)
     }
 }
 
-/* The line of a suspect that runs alone may be the process's last, so only the round's time limits these. */
+/* The line of a suspect that runs alone may be the process's last, so usually only the round's time limits these. In an
+ * outage, each start has the same suspects again, so the log's budget applies while records fail. */
 static void announce(const lii_consumer *c, const lii_task *task)
 {
+    static const char alone[] = "runs alone, because an earlier process did not finish it. Suspect the record if it is the last one named before repeated crashes";
     li_mapping *m = c->poller->mapping;
     const char *partition = lii_partition_of(task->plan.partition)->id;
     char text[LII_RECORD_NAME_SIZE];
     li_slice name = lii_task_name(c, task, text);
     int is_routine = is_second_delivery(c, task) && c->suspects.n_succeeded >= SUCCESSES_TO_QUIET;
+    int is_limited = c->breaker.n_failed > 0 && task->past.crashes == 0 && !is_routine;
 
-    if (task == c->suspects.alone)
-        lii_log(
-            lii_mapping_logger(m), is_routine ? LI_LOG_INFO : LI_LOG_WARN,
-            "%s: mapping %s: record %.*s of %s runs alone, because an earlier process did not finish it. Suspect the record if it is the last one named before repeated crashes",
-            m->name, m->info.uuid, LII_TEXT(name), partition);
+    if (task == c->suspects.alone && is_limited)
+        lii_incident_report(m, LII_INCIDENT_RETRY, 1, ": record %.*s of %s %s", LII_TEXT(name), partition, alone);
+    else if (task == c->suspects.alone)
+        lii_log(lii_mapping_logger(m), is_routine ? LI_LOG_INFO : LI_LOG_WARN, "%s: mapping %s: record %.*s of %s %s",
+                m->name, m->info.uuid, LII_TEXT(name), partition, alone);
     else if (task->past.interruptions > 0 && !is_routine)
         lii_incident_report(m, LII_INCIDENT_RETRY, 1,
                             ": record %.*s of %s runs again, because an earlier process did not finish it",

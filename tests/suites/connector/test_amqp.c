@@ -1312,6 +1312,7 @@ START_TEST(test_a_stream_is_refused_and_fails_the_health_check)
     ck_assert_int_eq(li_consume(engine, li_part_amqp(), where, "orders", handle_after_letters, NULL, NULL, NULL),
                      LI_OK);
     WAIT_UNTIL(li_engine_check_backends(engine, &err) != LI_OK && strstr(err.text, "is a RabbitMQ stream"));
+    check_contains(err.text, "stream (not supported");
     ck_assert_int_eq(li_engine_stop(engine, 10000, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
     rabbit_stop(&alone.rabbit);

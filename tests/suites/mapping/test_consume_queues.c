@@ -120,7 +120,29 @@ START_TEST(test_a_received_message_is_a_suspect_and_a_waiting_one_gets_advice)
     consume();
     pass(2000);
     check_contains(log_text, "runs alone");
+    check_contains(log_text, "has failed with no_retry, and waits");
     check_contains(log_text, "queue_dead_letters");
+    end();
+}
+END_TEST
+
+START_TEST(test_suspects_do_not_flood_the_log_in_an_outage)
+{
+    li_local_message message = { .size = sizeof message };
+    int n_lines = 0;
+
+    begin(STANDARD);
+    for (int i = 0; i < 60; i++) {
+        send_record(NO_KEY)->n_failures = ALWAYS;
+        ck_assert_uint_eq(li_local_queue_receive(queue, 1, 1, &message), 1);
+    }
+    pass(1000);
+    consume();
+    pass(3000);
+    for (const char *at = log_text; (at = strstr(at, "runs alone")) != NULL; at++)
+        n_lines++;
+    ck_assert_int_gt(n_lines, 0);
+    ck_assert_int_lt(n_lines, 20);
     end();
 }
 END_TEST
@@ -163,6 +185,7 @@ Suite *suite_consume_queues(void)
     tcase_add_loop_test(t, test_a_message_waits_while_the_policy_cannot_move_it, FIFO, N_KINDS);
     tcase_add_loop_test(t, test_the_option_is_refused_for_a_stream_or_with_a_destination, 0, N_KINDS);
     tcase_add_test(t, test_a_received_message_is_a_suspect_and_a_waiting_one_gets_advice);
+    tcase_add_test(t, test_suspects_do_not_flood_the_log_in_an_outage);
     tcase_add_test(t, test_a_dead_letter_that_fails_again_gets_a_new_time_and_group);
     suite_add_tcase(suite, t);
     return suite;
