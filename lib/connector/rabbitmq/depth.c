@@ -88,8 +88,10 @@ void lii_rabbit_depth_take_check(lii_rabbit *r, const amqp_method_t *response)
         return;
     }
     if (response->id == AMQP_CHANNEL_CLOSE_METHOD) {
-        snprintf(text, sizeof text, "the dead-letter queue %s does not exist; create it. Until then, messages at their 15th delivery go to %.255s-dead, and other dead letters wait",
-                 r->unchecked_queue, r->broker.queue);
+        snprintf(
+            text, sizeof text,
+            "the dead-letter queue %s does not exist; create it. Until then, messages at their 15th delivery go to %.255s-dead, and other dead letters wait",
+            r->unchecked_queue, r->broker.queue);
         if (((const amqp_channel_close_t *)response->decoded)->reply_code == AMQP_NOT_FOUND)
             lii_broker_report(&r->broker, LI_SOURCE_WARNING, text);
         send_check(r, AMQP_CHANNEL_CLOSE_OK_METHOD, &closed);

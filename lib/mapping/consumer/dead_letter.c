@@ -45,7 +45,8 @@ static void sent(lii_sending *sending, lii_send_result result)
     dead_letter *letter = (dead_letter *)(void *)sending;
 
     if (result == LII_SEND_TAKEN)
-        post_result(letter->consumer, letter->task, LII_TASK_DONE, letter->task->plan.is_overdue ? sending->error : NULL);
+        post_result(letter->consumer, letter->task, LII_TASK_DONE,
+                    letter->task->plan.is_overdue ? sending->error : NULL);
     else if (result != LII_SEND_ABANDONED)
         post_result(letter->consumer, letter->task, LII_TASK_FAILED, lii_sending_why(sending));
     letter_free(letter);

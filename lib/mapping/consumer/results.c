@@ -135,13 +135,15 @@ static void remember_attempts(const lii_consumer *c, lii_task *task)
 
 static void report_stuck(const lii_consumer *c, const lii_task *task)
 {
-    const char *cause = task->result.retry_after_ms == LII_RETRY_NEVER ? "has failed with no_retry" : "has no attempts left";
+    const char *cause = task->result.retry_after_ms == LII_RETRY_NEVER ? "has failed with no_retry"
+                                                                       : "has no attempts left";
     const char *other_option = "";
     char what[WHAT_SIZE];
 
     if (lii_has_own_dead_letters(&c->settings->ops))
         other_option = " or queue_dead_letters (LI_CONSUME_QUEUE_DEAD_LETTERS in C)";
-    snprintf(what, sizeof what, "%s, and waits for a restart, because the consumer has no dead_letters%s", cause, other_option);
+    snprintf(what, sizeof what, "%s, and waits for a restart, because the consumer has no dead_letters%s", cause,
+             other_option);
     report(c, LII_INCIDENT_WARNING, task, what, task->error);
 }
 

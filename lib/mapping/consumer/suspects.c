@@ -402,7 +402,8 @@ static void clear_others(lii_consumer *c, uint64_t now_ms)
  * outage, each start has the same suspects again, so the log's budget applies while records fail. */
 static void announce(const lii_consumer *c, const lii_task *task)
 {
-    static const char alone[] = "runs alone, because an earlier process did not finish it. Suspect the record if it is the last one named before repeated crashes";
+    static const char alone[] =
+        "runs alone, because an earlier process did not finish it. Suspect the record if it is the last one named before repeated crashes";
     li_mapping *m = c->poller->mapping;
     const char *partition = lii_partition_of(task->plan.partition)->id;
     char text[LII_RECORD_NAME_SIZE];
