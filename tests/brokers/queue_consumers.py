@@ -11,6 +11,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import threading
 import time
 import traceback
 
@@ -114,7 +115,7 @@ class Rabbit:
     def call(self, arguments):
         """Calls "MODULE, FUNCTION, [ARGUMENTS]" in the broker, as rabbitmqctl would."""
         prefix = os.environ.get("LI_RABBITMQ_PREFIX") or os.environ.get("VENV", "build/venv") + "/rabbitmq/usr"
-        subprocess.run([os.path.abspath(f"{prefix}/lib/erlang/bin/erl"), "-noinput", "-start_epmd", "false", "-sname", "test@localhost", "-eval",
+        subprocess.run([os.path.abspath(f"{prefix}/lib/erlang/bin/erl"), "-noinput", "-start_epmd", "false", "-sname", f"test{threading.get_native_id()}@localhost", "-eval",
                         f"ok = rpc:call(li{self.env['RABBITMQ_PORT']}@localhost, {arguments}), halt()."],
                        env={**os.environ, "HOME": str(self.folder), "ERL_EPMD_PORT": self.env["EPMD_PORT"]}, cwd=self.folder, check=True)
 
