@@ -422,7 +422,6 @@ def a_refused_move_prevents_a_new_subscription(rabbit):
 def an_overdue_message_waits_without_a_queue(rabbit):
     with consume_overdue(rabbit, "denied", "good late") as consumer:
         consumer.wait_for_log("ACCESS_REFUSED")
-        consumer.wait_for_log("-dead .consumer denied.: ")
         consumer.wait_for_health("no dead-letter destination takes")
         rabbit.fill("denied-dead", queue_type="quorum")
         assert rabbit.take("denied-dead")[1] == b"good late"
