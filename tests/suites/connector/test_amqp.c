@@ -1296,6 +1296,29 @@ START_TEST(test_a_refused_move_prevents_a_new_subscription)
 }
 END_TEST
 
+static void copy_settings(void *user, const char *data, size_t len)
+{
+    snprintf(user, 2000, "%.*s", (int)len, data);
+}
+
+START_TEST(test_a_destination_names_its_queue_and_its_consumer)
+{
+    char where[40], settings[2000];
+    li_mapping *mapping;
+    li_engine *engine;
+
+    rabbit_start(&alone.rabbit, 0);
+    snprintf(where, sizeof where, "amqp://127.0.0.1:%d", alone.rabbit.port);
+    ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_consume(engine, li_part_amqp(), where, "orders", handle_after_letters, NULL, &mapping, NULL),
+                     LI_OK);
+    ck_assert_int_eq(li_mapping_settings(engine, li_mapping_get_uuid(mapping), LI_Z, copy_settings, settings), LI_OK);
+    check_contains(settings, "#orders-dead (consumer orders)");
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+    rabbit_stop(&alone.rabbit);
+}
+END_TEST
+
 START_TEST(test_a_stream_is_refused_and_fails_the_health_check)
 {
     li_error err = LI_ERROR_INIT;
@@ -1504,6 +1527,7 @@ Suite *suite_amqp(void)
     tcase_add_test(t, test_a_message_has_a_lasting_name_and_only_its_own_deliveries);
     tcase_add_loop_test(t, test_a_message_moves_at_its_15th_delivery_before_any_other_runs, 0, 4);
     tcase_add_loop_test(t, test_a_refused_move_prevents_a_new_subscription, 0, 4);
+    tcase_add_test(t, test_a_destination_names_its_queue_and_its_consumer);
     tcase_add_test(t, test_an_explicit_prefetch_is_exact_and_ends_the_wait_of_a_batch);
     tcase_add_test(t, test_in_order_keeps_the_order_through_a_pause);
     tcase_add_test(t, test_the_prefetch_covers_the_batches_unless_they_are_too_large);
