@@ -225,8 +225,11 @@ static inline void wiring_step(uint32_t random, const char *function)
 /* Gives the handlers enough time, and waits for all records. Returns 0 if some are lost or stuck. */
 static inline int wiring_settle(int (*complete_one)(void), int seconds)
 {
+    li_error why = LI_ERROR_INIT;
     int feed = 0;
 
+    for (int i = 0; i < N_FEEDS; i++) /* the last resume of the storm may have run out of memory */
+        li_function_resume(wiring.engine, feed_names[i], LI_Z, NULL);
     for (int i = 0; i < seconds * 100 && wiring.n_waiting > 0; i++) {
         while (complete_one())
             continue;
@@ -235,6 +238,8 @@ static inline int wiring_settle(int (*complete_one)(void), int seconds)
         poll(NULL, 0, 10);
     }
     printf("%u records so far, of which %d have not succeeded\n", wiring.n_numbers, wiring.n_waiting);
+    if (wiring.n_waiting > 0 && li_engine_check_backends(wiring.engine, &why) != LI_OK)
+        printf("%s\n", why.text);
     return wiring.n_waiting == 0;
 }
 
