@@ -133,7 +133,10 @@ def held_messages_stop_no_others(rabbit, kind, is_single):
 
 def a_growing_prefetch_redelivers_nothing(rabbit):
     """RabbitMQ 4 counts a delivery that was on its way to a canceled subscription."""
-    rabbit.fill("growing", numbered("poison", 500) + numbered("good", 2000), queue_type="quorum")
+    good = numbered("good", 2000)
+    # Failures in a row would open the circuit breaker, which stops at 500 held messages.
+    mixed = [body for pair in zip(numbered("poison", 500), good[:500], strict=True) for body in pair]
+    rabbit.fill("growing", mixed + good[500:], queue_type="quorum")
     with Consumer(rabbit.uri, 8, "growing", "") as consumer:
         consumer.wait_for_runs("good", 2000)
     assert "did not finish it" not in consumer.read_log()
