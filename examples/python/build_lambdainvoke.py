@@ -78,7 +78,6 @@ void li_private_test_listen(li_engine *engine, li_private_hear hear, void *user)
 void li_private_test_find_expired(li_engine *engine);
 typedef void (*li_private_waiting)(void *user, const char *function, const char *what, int32_t is_pending);
 void li_private_test_each_waiting(li_engine *engine, li_private_waiting each, void *user);
-const char *li_private_secret_variable(size_t index);
 void li_private_explorer_message(li_explorer *explorer, const char *message);
 int li_private_explorer_random(li_explorer *explorer, unsigned char *bytes, size_t n);
 uint32_t li_private_explore_http(li_invocation *invocation, const char *method, const char *host, const char *where, uint32_t possible);

@@ -37,6 +37,26 @@ def test_a_test_gets_the_engines_errors_and_no_answer_from_aws(lambda_engine):
         asyncio.run(call("dynamodb", "list_tables"))
 
 
+def test_no_call_reaches_aws_without_an_engine(monkeypatch):
+    monkeypatch.setattr("socket.getaddrinfo", lambda *args, **_: pytest.fail(f"a name was resolved: {args}"))
+    with pytest.raises(Error, match="was not sent to AWS, and no engine is open"):
+        asyncio.run(call("dynamodb", "list_tables"))
+
+
+def test_a_session_has_a_real_key_only_during_use_network(monkeypatch):
+    async def get_key():
+        return (await (await session.get_credentials()).get_frozen_credentials()).access_key
+
+    key = "AKIA" + "INVENTED" * 2
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", key)
+    session = aioboto3.Session()
+    keys = [asyncio.run(get_key())]
+    with Engine() as engine:
+        engine.use_network()
+        keys.append(asyncio.run(get_key()))
+    assert [*keys, asyncio.run(get_key())] == ["testing", key, "testing"]
+
+
 def test_its_reads_are_never_stale_because_its_other_calls_would_meet_the_old_item(monkeypatch):
     class Table(http.server.BaseHTTPRequestHandler):
         def do_POST(self):

@@ -1,10 +1,13 @@
 """The pytest plugin: the fixture `lambda_engine`, the marker `lambda_explore`, the engine's part of a failed test's report, and the
-findings in the summary. pytest finds it in the installed package. The library is loaded only when a test uses it."""
+findings in the summary. pytest finds it in the installed package. It loads the package, and so isolates the process from AWS, only before
+the import of a test file or conftest that names it."""
 
 from __future__ import annotations
 
 import os
+import re
 import sys
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generator, Iterator
 
 import pytest
@@ -15,10 +18,54 @@ if TYPE_CHECKING:
 
 _WRONG_MARKER = pytest.StashKey[str]()
 _FINDINGS = pytest.StashKey[dict[str, str]]()  # of pytest-xdist's workers
+_NAMES = re.compile(rb"\b(lambda_engine|lambdainvoke)\b")
 real_stderr = 2  # for hangs.py: a descriptor that pytest does not capture
 
 
-def pytest_addoption(parser: pytest.Parser) -> None:
+def _isolate() -> None:
+    from lambdainvoke import sdk
+
+    sdk.isolate()
+
+
+def _isolate_before(path: Path) -> None:
+    try:
+        source = path.read_bytes()
+    except OSError:
+        return  # pytest reports it
+    if _NAMES.search(source):
+        _isolate()
+
+
+def _watch_conftests(manager: Any) -> None:
+    """pytest has no hook before the import of a conftest. A version without this method must still run the tests of other projects."""
+    load = getattr(manager, "_importconftest", None)
+    if load is None:
+        return
+
+    def load_isolated(conftestpath: Path, *args: object, **keywords: object) -> object:
+        _isolate_before(conftestpath)
+        return load(conftestpath, *args, **keywords)
+
+    manager._importconftest = load_isolated
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collectstart(collector: pytest.Collector) -> None:
+    if isinstance(collector, pytest.Module):
+        _isolate_before(collector.path)
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_configure_node(node: Any) -> None:
+    """A worker of pytest-xdist on this machine inherits the isolated environment."""
+    isolation = sys.modules.get("lambdainvoke.isolation")
+    if isolation is not None and node.gateway.spec.popen:
+        node.workerinput["lambda_isolation"] = isolation.export_changes()
+
+
+def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
+    _watch_conftests(pluginmanager)  # this is the first hook that pytest calls
     parser.addoption("--lambda-replay", metavar="TOKEN", help="run only this scenario of a test with lambda_explore")
     parser.addini("lambda_start", 'where the clock of lambda_engine starts: "now" or a date (default: 2026-01-01)')
     parser.addini("lambda_copy_packages", "installed packages that each cold start imports again", type="args")
@@ -28,6 +75,9 @@ def pytest_configure(config: pytest.Config) -> None:
     global real_stderr
     if real_stderr == 2:
         real_stderr = os.dup(2)
+    if changes := getattr(config, "workerinput", {}).get("lambda_isolation"):
+        _isolate()
+        sys.modules["lambdainvoke.isolation"].import_changes(changes)
     config.addinivalue_line(
         "markers",
         "lambda_explore(faults=, scenarios=, only=, skip=, synchronous=, all_findings=, accept=, stale_answers=): "
@@ -55,6 +105,8 @@ def lambda_engine(request: pytest.FixtureRequest) -> Iterator[Engine]:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
+    if "lambdainvoke.isolation" in sys.modules:
+        sys.modules["lambdainvoke.isolation"].hide()
     if "lambdainvoke.history" in sys.modules:
         sys.modules["lambdainvoke.history"].forget_recent()
     if _WRONG_MARKER in item.stash:

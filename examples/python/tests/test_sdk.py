@@ -258,6 +258,12 @@ def test_a_handler_of_before_send_comes_first(lambda_engine, moto):
     assert sqs.send_message(QueueUrl=queue.url, MessageBody="m")["MessageId"] == "fake" and queue.messages == []
 
 
+def test_a_request_that_moto_passes_through_is_refused(lambda_engine, no_sockets):
+    with mock_aws(config={"core": {"passthrough": {"services": ["kms"]}}}):
+        with pytest.raises(Error, match="moto passes it through"):
+            boto3.client("kms").list_keys()
+
+
 def test_no_partition_is_reached(lambda_engine, no_sockets):
     session = botocore.session.Session()
     for partition in session.get_data("partitions")["partitions"]:
@@ -315,7 +321,11 @@ def test_the_developers_profile_does_not_log_in(save, monkeypatch, no_sockets, p
         queue, session = engine.queue("q"), boto3.Session(profile_name=profile)
         session.client("sqs", "us-east-1").send_message(QueueUrl=queue.url, MessageBody="m")
         assert (queue.messages, session.get_credentials().access_key) == (["m"], "testing")
-    assert profile != "process" or session.get_credentials().access_key == "real"
+    assert session.get_credentials().access_key == "testing"
+    if profile == "process":
+        with Engine() as engine:
+            engine.use_network()
+            assert session.get_credentials().access_key == "real"
 
 
 REAL_KEY = "AKIA" + "INVENTED" * 2

@@ -6,6 +6,7 @@
         app.settle()
         print(app.runs)
 
+Importing the package isolates the process from your AWS account, unless LAMBDAINVOKE_USE_AWS is 1.
 `lib` and `ffi` are the whole C API, as its header has it.
 """
 
@@ -19,6 +20,7 @@ except ImportError as error:
     raise
 
 from . import private  # noqa: F401  # it checks what the other modules use at their import
+from . import isolation, sdk
 from .activity import TimedOut
 from .api import Http, Response
 from .app import App, Skipped
@@ -66,3 +68,6 @@ __all__ = [
     "lib",
     "side_effect",
 ]
+
+if not isolation.is_in_lambda():
+    sdk.isolate()

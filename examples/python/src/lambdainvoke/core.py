@@ -21,6 +21,7 @@ from . import (
     findings,
     hangs,
     hooks,
+    isolation,
     loggers,
     loops,
     moto,
@@ -88,7 +89,8 @@ class Core:
         self.copied_packages = copies
         self.is_real = workers > 0
         self.is_loaded = False
-        self.uses_network = False
+        sdk.isolate()
+        self.uses_network = not isolation.is_on()
         self.failure: BaseException | None = None  # not yet raised in the test
         self.scheduler = Scheduler(self.elapsed_ns)
         self.overlap = Overlap()
@@ -160,7 +162,7 @@ class Core:
         except Error:
             self.close()
             raise
-        surroundings.set_defaults(self.region, self.cleanups)
+        surroundings.set_default_region(self.region, self.cleanups)
         sdk.install()  # botocore may have been put on the module path meanwhile
         for change in self._postponed:
             change(self)
@@ -194,6 +196,13 @@ class Core:
             change(trial)
         trial.history.begin_report()  # a failed test is not to show it
         self._postponed.append(change)
+
+    def use_network(self) -> None:
+        if not self.clock:
+            raise Error("LI_E_CLOSED", "the engine is closed")
+        if not self.uses_network:
+            self.uses_network = True
+            self.cleanups.enter_context(isolation.lifted())
 
     def set(self, name: str, value: int) -> None:
         attempt(lib.li_config_set, self.open(), ffi.new("char[]", name.encode()), value)

@@ -246,8 +246,9 @@ class Engine:
         return self._core.occur(kind, **what)
 
     def use_network(self) -> None:
-        """Let boto3 send to AWS, with the developer's credentials, the requests that no fake, engine or moto answers."""
-        self._core.uses_network = True
+        """Give the process the developer's AWS identity until this engine closes. boto3 then sends to AWS the requests that no fake,
+        engine or moto answers."""
+        self._core.use_network()
 
     def faults(self, *faults: Mapping[str, object]) -> None:
         """Let things go wrong on purpose, as faults({"do": "throttle", "times": 3}); without any all is well again."""

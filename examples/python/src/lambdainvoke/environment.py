@@ -17,7 +17,7 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from . import clock, credentials, effects, hangs, loggers, output, packages, powertools, restrictions, sdk
+from . import clock, effects, hangs, isolation, loggers, output, packages, powertools, restrictions, sdk
 from ._lambdainvoke import lib
 from .activity import Activity, TimedOut
 from .children import Children
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 __tracebackhide__ = True
 _LEVELS = {"TRACE": 1, "DEBUG": 10, "INFO": 20, "WARN": 30, "ERROR": 40, "FATAL": 50}
-_CREDENTIALS = dict.fromkeys(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"), "testing")
+_CREDENTIALS = dict.fromkeys(isolation.KEYS, isolation.PLACEHOLDER)
 
 if sys.platform == "win32":  # the time module has no tzset there, but the C library reads TZ=UTC all the same
     import ctypes
@@ -121,7 +121,7 @@ class Environment:
         defaults, given = self._given_variables
         uses_network = self.engine.uses_network
         key = os.environ.get("AWS_ACCESS_KEY_ID")
-        has_test_key = key is not None and not credentials.is_key_of_aws(key)
+        has_test_key = key is not None and not isolation.is_key_of_aws(key)
         own = {
             **({} if uses_network or has_test_key else _CREDENTIALS),
             "LAMBDA_TASK_ROOT": code.folder,

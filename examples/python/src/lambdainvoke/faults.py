@@ -12,7 +12,7 @@ from contextvars import ContextVar
 from typing import Any, Awaitable, Callable, Generator, Iterator, Mapping
 from urllib.parse import urlsplit
 
-from . import credentials, effects, hooks, network, randomness
+from . import effects, hooks, isolation, network, randomness
 from ._lambdainvoke import ffi, lib
 from .explorer import get_explorer
 from .native import Document, Writer, check
@@ -71,7 +71,7 @@ class _Call:
         if self._may_be_sent_twice():
             possible |= lib.LI_EXPLORE_RESEND
         # No read is stale with IsReal. Other calls go on while aiobotocore waits, and would meet the old item.
-        is_real = self._is_async or (credentials.uses_network() and network.is_aws(request["url"]))
+        is_real = self._is_async or (isolation.uses_network() and network.is_aws(request["url"]))
         reply = self._ask(Announce=self._describe(request), Where=self._point.line, Possible=possible, IsReal=is_real)
         self._fault = reply["Fault"]
         if self._fault == lib.LI_EXPLORE_RESEND:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import functools
 import importlib
+import sys
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Callable, Iterator
@@ -54,9 +55,11 @@ def install() -> None:
     """`request` is for a connection that was opened before the engine."""
     module = importlib.import_module("botocore.awsrequest")
     for connection in (module.AWSHTTPConnection, module.AWSHTTPSConnection):
-        hooks.wrap(connection, "_new_conn", _use_socket)
-        hooks.wrap(connection, "request", _use_socket)
+        hooks.wrap_for_good(connection, "_new_conn", _use_socket)
+        hooks.wrap_for_good(connection, "request", _use_socket)
 
 
 def install_async() -> None:
-    hooks.wrap(importlib.import_module("aiohttp").BaseConnector, "connect", _use_socket)
+    hooks.wrap_for_good(importlib.import_module("aiohttp").BaseConnector, "connect", _use_socket)
+    if "aiobotocore.httpxsession" in sys.modules:  # its other HTTP client, since version 2.23
+        hooks.wrap_for_good(sys.modules["aiobotocore.httpxsession"].HttpxSession, "send", _use_socket)

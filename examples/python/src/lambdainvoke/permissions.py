@@ -7,7 +7,7 @@ from contextvars import ContextVar
 from html import unescape
 from typing import TYPE_CHECKING, Any
 
-from . import credentials
+from . import isolation
 from ._lambdainvoke import ffi, lib
 from .frames import find_line
 from .native import check
@@ -32,7 +32,7 @@ def _to_text(value: str | bytes) -> str:
 
 def _is_function_key(key: str) -> bool:
     """A client with other keys, such as those of an assumed role, has other permissions."""
-    return not credentials.uses_network() and key in (credentials.PLACEHOLDER, os.environ.get("AWS_ACCESS_KEY_ID"))
+    return not isolation.uses_network() and key in (isolation.PLACEHOLDER, os.environ.get("AWS_ACCESS_KEY_ID"))
 
 
 def check_request(function: Definition, request: Any) -> Response | None:

@@ -26,6 +26,8 @@ APIS = {
     "logging:Manager": "_clear_cache",
     "os:_Environ": "_data encodekey encodevalue",
     "random": "_urandom",
+    "socket:SocketType": "_accept",
+    "subprocess:Popen": "_execute_child",
     "sys": "_current_frames _getframe",
     "threading": "_limbo _register_atexit _start_joinable_thread|_start_new_thread",
     "threading:Thread": "_started",
@@ -35,6 +37,7 @@ APIS = {
     "unittest.mock:_patch_dict": "_original _patch_dict in_dict",
     "greenlet:greenlet": "gr_context gr_frame",
     "time_machine": "traveller_stack|coordinates_stack",
+    "_pytest.config:PytestPluginManager": "_importconftest",
     "_pytest.main:Session": "_setupstate",
     "_pytest.monkeypatch:MonkeyPatch": "_setattr _setitem",
     "_pytest.python:Function": "_initrequest _obj _report_sections _request",
@@ -45,7 +48,7 @@ APIS = {
     "botocore.endpoint:Endpoint": "_send",
     "botocore.hooks:EventAliaser": "_alias_event_name _emitter",
     "botocore.hooks:HierarchicalEmitter": "_emit _handlers",
-    "botocore.session:Session": "_register_components _resolve_region_name",
+    "botocore.session:Session": "_config _profile_map _register_components _resolve_region_name",
     "botocore.signers:RequestSigner": "_credentials",
     "moto.core.base_backend:BackendDict": "_instances",
     "moto.core.models": "botocore_stubber DEFAULT_ACCOUNT_ID",
@@ -105,5 +108,7 @@ def check(package: str) -> None:
             _check_row(place, members)
 
 
-for _package in "asyncio concurrent logging os random sys threading unittest greenlet time_machine".split():
+for (
+    _package
+) in "asyncio concurrent logging os random socket subprocess sys threading unittest greenlet time_machine".split():
     check(_package)

@@ -1,5 +1,5 @@
 """Lets boto3 and aioboto3 reach the open engines. A request goes to a fake of the test, to an engine, to moto, or to an endpoint that
-the client names itself. It goes to AWS only after use_network().
+the client names itself. It goes to AWS only after use_network(), or if isolation is off. That also holds while no engine is open.
 
 The hooks wrap botocore's classes, so they also see clients that were created earlier. A handler for before-send would not do: botocore
 calls all of them, so moto would act too.
@@ -8,6 +8,7 @@ calls all of them, so moto would act too.
 from __future__ import annotations
 
 import copy
+import functools
 import importlib
 import inspect
 import io
@@ -19,7 +20,7 @@ from contextlib import nullcontext
 from typing import TYPE_CHECKING, Any, Awaitable, Callable, ContextManager, Iterator
 from urllib.parse import parse_qs, unquote, urlsplit
 
-from . import api, clock, credentials, findings, hooks, moto, network, permissions, private
+from . import api, clock, credentials, findings, hooks, isolation, moto, network, permissions, private
 from ._lambdainvoke import ffi, lib
 from .activity import current, list_engines, open_engines
 from .errors import Error
@@ -169,6 +170,23 @@ def _ask(engine: Core, service: str, operation: str, request: Any) -> api.Respon
     return api.send(engine, request.method, target, headers, body, may_invoke=operation.startswith("Invoke"))
 
 
+def _refuse(call: str, is_async: bool, engine: Core | None) -> Error:
+    reason = "the engine does not implement it" if engine else "no engine is open"
+    remedy = "Run the test inside moto's mock_aws(), or give the client an endpoint_url."
+    if is_async:
+        remedy = "mock_aws() does not work with aiobotocore, so give the client the endpoint_url of moto's server."
+    elif moto.is_active():
+        reason, remedy = "moto passes it through", "Remove it from moto's configuration of passthrough."
+    text = (
+        f"{call} was not sent to AWS, and {reason}. {remedy} "
+        "To call AWS, use the engine's use_network(), or set LAMBDAINVOKE_USE_AWS=1."
+    )
+    if engine is not None:
+        engine.note(text)
+    findings.print_refusal(text)
+    return Error("LI_E_NOTSUP", text)
+
+
 class _Call:
     """One attempt to send a request to a host of AWS."""
 
@@ -196,18 +214,7 @@ class _Call:
         response = self._ask(engine) if self._is_implemented else None
         if response is not None:
             return response
-        remedy = "Run the test inside moto's mock_aws(), or give the client an endpoint_url."
-        if self._is_async:
-            remedy = "mock_aws() does not work with aiobotocore, so give the client the endpoint_url of moto's server."
-        error = Error(
-            "LI_E_NOTSUP",
-            f"{self.service} {self.operation} was not sent to AWS, and the engine does not implement it. {remedy} "
-            "To call AWS, use the engine's use_network().",
-        )
-        if engine is not None:
-            engine.note(str(error))
-        findings.print_refusal(str(error))
-        raise error from None
+        raise _refuse(f"{self.service} {self.operation}", self._is_async, engine) from None
 
     def _ask(self, engine: Core | None) -> object:
         response = _ask(engine, self.service, self.operation, self._request) if engine else None
@@ -299,7 +306,6 @@ def _before_send(emitter: object, event: str, keywords: dict[str, Any]) -> list[
     if response is not None or not moto.is_active():
         return [(None, response)]
     check_version("moto")
-    del keywords["request"].lambdainvoke_call  # if moto does not answer, its configuration lets the request through
     return _ask_moto(call.operation, lambda: moto.answer(event, keywords["request"]))
 
 
@@ -312,36 +318,41 @@ async def _before_send_async(emitter: object, event: str, keywords: dict[str, ob
     return [(None, _Call(event, keywords["request"], True).ask_owner())]
 
 
-def _send(send: Callable[..., object], endpoint: object, request: object) -> object:
-    if not hasattr(request, "lambdainvoke_call") or credentials.uses_network():
+def _end_refused(request: Any, is_async: bool) -> object:
+    """The response to a request that has got as far as the socket."""
+    if hasattr(request, "lambdainvoke_call") and open_engines:
+        return request.lambdainvoke_call.ask_last()
+    raise _refuse(f"A request to {urlsplit(request.url).hostname}", is_async, None) from None
+
+
+def _send(send: Callable[..., object], endpoint: object, request: Any) -> object:
+    if isolation.uses_network() or not network.is_aws(request.url):
         return send(endpoint, request)
     try:
         with network.refusing():
             return send(endpoint, request)
     except network.Refused:
         pass
-    return request.lambdainvoke_call.ask_last()
+    return _end_refused(request, False)
 
 
-async def _send_async(send: Callable[..., Awaitable[object]], endpoint: object, request: object) -> object:
-    if not hasattr(request, "lambdainvoke_call") or credentials.uses_network():
+async def _send_async(send: Callable[..., Awaitable[object]], endpoint: object, request: Any) -> object:
+    if isolation.uses_network() or not network.is_aws(request.url):
         return await send(endpoint, request)
     try:
         with network.refusing():
             return await send(endpoint, request)
     except network.Refused:
         pass
-    return request.lambdainvoke_call.ask_last()
+    return _end_refused(request, True)
 
 
 def _prepare_signing(signer: Any, request: Any, is_async: bool) -> tuple[object, ContextManager[None]]:
     """A real server checks the date of a signature. A request that stays here gets placeholder keys, unless its client has static ones:
-    a client from before the engine may have none, have the developer's, or be about to refresh them."""
-    if not open_engines:
-        return signer, nullcontext()
-    is_leaving = credentials.uses_network() or not network.is_aws(request.url)
+    a client from before the isolation may have none, or be about to refresh them. The developer's key signs nothing."""
+    is_leaving = isolation.uses_network() or not network.is_aws(request.url)
     would_refresh = not is_leaving and inspect.getattr_static(signer._credentials, "refresh_needed", None) is not None
-    is_hidden = not is_leaving and credentials.are_the_developers(signer._credentials)
+    is_hidden = not isolation.uses_network() and credentials.are_the_developers(signer._credentials)
     if signer._credentials is None or would_refresh or is_hidden:
         signer = copy.copy(signer)
         signer._credentials = credentials.make_placeholder(is_async)
@@ -370,26 +381,47 @@ async def _sign_async(
 
 
 def _resolve_region(resolve: Callable[..., str | None], *args: object) -> str | None:
-    """Before its first use an engine has not set AWS_DEFAULT_REGION, because load() may still choose another region."""
+    """The profile that had a region is hidden. AWS_DEFAULT_REGION is not set before an engine's first use, because load() may still
+    choose another region."""
     engine = open_engines[-1]() if open_engines else None
-    region = resolve(*args)
-    return region if region or engine is None else engine.chosen_region or "us-east-1"
+    chosen = engine.chosen_region if engine else None
+    return resolve(*args) or chosen or moto.DEFAULT_REGION
 
 
 def _create_session(create: Callable[..., object], *args: object, **keywords: object) -> object:
-    """aiobotocore may be imported after the engine has opened. Its sessions are sessions of botocore."""
-    _install_async()
+    """aiobotocore may be imported at any time. Its sessions are sessions of botocore."""
+    _guard_aiobotocore()
     return create(*args, **keywords)
 
 
-def _install_async() -> None:
-    if "aiobotocore.session" not in sys.modules or not open_engines:
+def _guard_aiobotocore() -> None:
+    if "aiobotocore.session" not in sys.modules:
         return
     private.check("aiobotocore")
-    hooks.wrap(importlib.import_module("aiobotocore.endpoint").AioEndpoint, "_send", _send_async)
-    hooks.wrap(importlib.import_module("aiobotocore.signers").AioRequestSigner, "sign", _sign_async)
+    hooks.wrap_for_good(importlib.import_module("aiobotocore.endpoint").AioEndpoint, "_send", _send_async)
+    hooks.wrap_for_good(importlib.import_module("aiobotocore.signers").AioRequestSigner, "sign", _sign_async)
     credentials.install_async()
     network.install_async()
+
+
+def _guard_botocore() -> None:
+    private.check("botocore")
+    session = importlib.import_module("botocore.session").Session
+    hooks.wrap_for_good(session, "_register_components", _create_session)
+    hooks.wrap_for_good(session, "_resolve_region_name", _resolve_region)
+    hooks.wrap_for_good(importlib.import_module("botocore.endpoint").Endpoint, "_send", _send)
+    hooks.wrap_for_good(importlib.import_module("botocore.signers").RequestSigner, "sign", _sign)
+    credentials.install()
+    network.install()
+    _guard_aiobotocore()
+
+
+@functools.cache
+def isolate() -> None:
+    """Isolate the process until it ends. botocore is not imported here, because a test may first change its path or apply gevent's patches."""
+    isolation.begin()
+    if isolation.is_on():
+        hooks.after_import("botocore.session", _guard_botocore)
 
 
 def check_version(package: str) -> None:
@@ -408,21 +440,15 @@ def check_version(package: str) -> None:
 
 
 def install() -> None:
-    """Does nothing if botocore is not installed."""
+    """Connect botocore to the open engines, if it is installed."""
+    isolate()
     try:
-        session = importlib.import_module("botocore.session")
+        importlib.import_module("botocore.session")
     except ImportError:
         return
     check_version("botocore")
-    private.check("botocore")
+    _guard_botocore()
     check_version("moto")
     if "moto.core.models" in sys.modules:
         private.check("moto")
-    hooks.wrap(session.Session, "_register_components", _create_session)
-    hooks.wrap(session.Session, "_resolve_region_name", _resolve_region)
     hooks.wrap(importlib.import_module("botocore.hooks").EventAliaser, "emit", _emit)
-    hooks.wrap(importlib.import_module("botocore.endpoint").Endpoint, "_send", _send)
-    hooks.wrap(importlib.import_module("botocore.signers").RequestSigner, "sign", _sign)
-    credentials.install()
-    network.install()
-    _install_async()

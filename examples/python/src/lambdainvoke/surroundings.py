@@ -37,9 +37,6 @@ def _has_configured_region() -> bool:
     return any(config.has_option(section, "region") for section in (profile, f"profile {profile}"))
 
 
-def set_defaults(region: str, cleanups: ExitStack) -> None:
-    """Without credentials, botocore would ask the metadata service of EC2."""
-    if "AWS_EC2_METADATA_DISABLED" not in os.environ:
-        set_variable("AWS_EC2_METADATA_DISABLED", "true", cleanups)
+def set_default_region(region: str, cleanups: ExitStack) -> None:
     if "AWS_DEFAULT_REGION" not in os.environ and not _has_configured_region():
         set_variable("AWS_DEFAULT_REGION", region, cleanups)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import itertools
 import os
 from typing import Any, NamedTuple
 
+from . import isolation
 from ._lambdainvoke import ffi, lib
 from .native import CData, extern, text_of
 
@@ -15,7 +15,7 @@ _OF_THE_MACHINE = (
     "PATH LD_LIBRARY_PATH SYSTEMROOT COMSPEC PATHEXT TERM PYTHONBREAKPOINT PYTHONDONTWRITEBYTECODE SSL_CERT_FILE SSL_CERT_DIR "
     "REQUESTS_CA_BUNDLE HTTP_PROXY HTTPS_PROXY NO_PROXY http_proxy https_proxy no_proxy TEST_SERVER_MODE TEST_SERVER_MODE_ENDPOINT "
     "AWS_CA_BUNDLE AWS_CONFIG_FILE AWS_SHARED_CREDENTIALS_FILE AWS_DATA_PATH AWS_EC2_METADATA_DISABLED AWS_DEFAULT_REGION "
-    "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN"
+    "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN BOTO_CONFIG LAMBDAINVOKE_USE_AWS"
 )
 _OF_TOOLS = ("AWS_ENDPOINT_URL", "MOTO_", "COVERAGE_", "COV_CORE_", "PYDEVD_", "DEBUGPY_")
 _OF_A_LOGIN = (
@@ -33,14 +33,7 @@ _TRACE, _REGION, _DEFAULT_REGION = map(_environ.encodekey, ("_X_AMZN_TRACE_ID", 
 _passed_names = frozenset(map(_environ.encodekey, _OF_THE_MACHINE.split()))
 _passed_prefixes = tuple(map(_environ.encodekey, _OF_TOOLS))
 _login_prefixes = tuple(map(_environ.encodekey, _OF_A_LOGIN))
-
-
-def _list_secrets() -> list[object]:
-    names = itertools.takewhile(bool, map(lib.li_private_secret_variable, itertools.count()))
-    return [_environ.encodekey(text_of(name)) for name in names]
-
-
-_secrets = _list_secrets()
+_secrets = list(map(_environ.encodekey, isolation.TOKENS))
 
 
 class LambdaVariables(NamedTuple):
