@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 _WRONG_MARKER = pytest.StashKey[str]()
 _FINDINGS = pytest.StashKey[dict[str, str]]()  # of pytest-xdist's workers
 _NAMES = re.compile(rb"\b(lambda_engine|lambdainvoke)\b")
+current_test = ""  # for current_test.py; a strict handler hides the variable PYTEST_CURRENT_TEST
 real_stderr = 2  # for hangs.py: a descriptor that pytest does not capture
 
 
@@ -101,6 +102,16 @@ def lambda_engine(request: pytest.FixtureRequest) -> Iterator[Engine]:
         options |= marker.kwargs
     with Engine(**options) as engine:
         yield engine
+
+
+def pytest_runtest_logstart(nodeid: str) -> None:
+    global current_test
+    current_test = nodeid
+
+
+def pytest_runtest_logfinish() -> None:
+    global current_test
+    current_test = ""
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -33,6 +33,7 @@ TEMPLATE = """
         Properties:
           Handler: work.handler
           MemorySize: 1024
+          Timeout: 100
           EphemeralStorage: {Size: 2048}
           Policies:
             - SQSSendMessagePolicy: {QueueName: !GetAtt Jobs.QueueName}
@@ -40,7 +41,7 @@ TEMPLATE = """
             - S3CrudPolicy: {BucketName: !Ref Files}
 """
 CODE = """
-    import io, os, tempfile, time, boto3
+    import io, os, select, tempfile, time, boto3
 
     def send(**keys):
         boto3.client("sqs", **keys).send_message(QueueUrl=os.environ["JOBS"], MessageBody="a")
@@ -70,6 +71,14 @@ CODE = """
         end = time.thread_time() + 1.6
         while time.thread_time() < end:
             pass
+
+    def wait():
+        select.select([], [], [], 2)
+
+    def debug():
+        import pdb
+        pdb.Pdb(stdin=io.StringIO("wait()\\ncontinue\\n"), stdout=io.StringIO(), readrc=False).set_trace()
+        return None
 
     def allocate():
         return len(b"a" * (600 << 20))
@@ -224,7 +233,8 @@ def run(folder, *arguments):
 
 @pytest.mark.skipif(sys.platform != "linux", reason="the handlers use functions of Linux")
 @pytest.mark.parametrize(
-    "work, setting", [("compute", "Timeout"), ("allocate", "MemorySize"), ("fill", "EphemeralStorage")]
+    "work, setting",
+    [("compute", "Timeout"), ("wait", "Timeout"), ("allocate", "MemorySize"), ("fill", "EphemeralStorage")],
 )
 def test_a_run_that_exceeds_its_function(save, work, setting):
     folder = save({**FILES, "template.yaml": TEMPLATE.replace("Timeout: 60", "Timeout: 1"), "main.py": SIZE})
@@ -238,12 +248,29 @@ def test_a_traced_run_is_not_judged(save):
     assert run(save({**FILES, "main.py": SIZE}), "main.py", "Bare", "allocate", "traced").stdout == "\n"
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="the handler uses functions of Linux")
+def test_a_stop_at_a_breakpoint_is_no_wait(save):
+    folder = save({**FILES, "template.yaml": TEMPLATE.replace("Timeout: 60", "Timeout: 1"), "main.py": SIZE})
+    assert run(folder, "main.py", "Bare", "debug").stdout == "\n"
+
+
+def test_the_wait_for_a_processor_does_not_count(load, monkeypatch):
+    app, readings = load(), []
+    monkeypatch.setattr("lambdainvoke.size.real_seconds", lambda: readings.append(1) or 1000.0 * len(readings))
+    with mock.patch("lambdainvoke.size._read_queued_s", lambda: 1000.0 * len(readings)):
+        app.functions["Bare"].invoke({})
+    assert app.warnings == []
+    app.functions["Bare"].invoke({})
+    assert "s of real time, but its timeout is 60 s" in app.warnings[0]
+
+
 def test_the_time_of_moto_does_not_count(load, monkeypatch):
     from moto.dynamodb.models import DynamoDBBackend
 
     app = load()
     spent = []
-    monkeypatch.setattr("lambdainvoke.size.time.thread_time", lambda: 10.0 * len(spent))
+    monkeypatch.setattr("lambdainvoke.size.time.thread_time", lambda: 1000.0 * len(spent))
+    monkeypatch.setattr("lambdainvoke.size.real_seconds", lambda: 1000.0 * len(spent))
     monkeypatch.setattr(DynamoDBBackend, "put_item", lambda *_, **__: spent.append(1))
     app.functions["Granted"].call({"do": "store"})
     assert spent and app.warnings == []

@@ -48,7 +48,7 @@ def test_a_dead_letter(lambda_engine):
 def test_a_batch_with_one_bad_message(lambda_engine):  # the handler answers with batchItemFailures
     dead = lambda_engine.queue("dead")
     inbox = lambda_engine.queue("inbox", max_receives=2, dead_letter=dead)
-    lambda_engine.function("orders", app.handler).on_queue(inbox)
+    lambda_engine.function("orders", app.handler).on_queue(inbox, partial=True)
     inbox.send({"n": 1}, {"n": 2, "bad": True})
     lambda_engine.advance(minutes=10)
     assert dead.messages == [{"n": 2, "bad": True}] and inbox.messages == []

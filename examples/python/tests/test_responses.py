@@ -4,7 +4,7 @@ import hashlib
 
 import pytest
 
-from lambdainvoke import FunctionError
+from lambdainvoke import FunctionError, findings
 
 
 def first_fails(event):
@@ -33,6 +33,29 @@ def test_which_messages_stay(lambda_engine, respond, partial, left):
     lambda_engine.function("orders", lambda event, context: respond(event)).on_queue(inbox, partial=partial)
     lambda_engine.advance(minutes=2)
     assert inbox.messages == left
+
+
+@pytest.mark.parametrize("body, partial, n", [("a", None, 1), ("b", None, 0), ("a", True, 0), ("a", False, 0)])
+def test_failures_that_only_the_default_heeds_are_a_finding(lambda_engine, body, partial, n):
+    inbox = lambda_engine.queue("inbox")
+    orders = lambda_engine.function("orders", lambda event, context: first_fails(event))
+    orders.on_queue(inbox, partial=partial).on_queue(lambda_engine.queue("other"))
+    findings.take()
+    inbox.send(body)
+    lambda_engine.advance(minutes=2)
+    found = [text for text in findings.take().values() if text.startswith(findings.PREFIX)]
+    assert len(found) == n and all("for inbox" in text and "partial=True to on_queue()" in text for text in found)
+
+
+def test_a_stream_has_that_finding_too(lambda_engine):
+    table = lambda_engine.table_stream("items")
+    response = {"batchItemFailures": [{"itemIdentifier": "1"}]}
+    orders = lambda_engine.function("orders", lambda event, context: response).on_stream(table, retries=0)
+    orders.invoke({"Records": [7]})
+    assert "partial=True" not in lambda_engine.report()
+    table.insert({"id": "a"})
+    lambda_engine.settle()
+    assert "Pass partial=True to on_stream()" in lambda_engine.report()
 
 
 def test_partial_is_a_boolean(lambda_engine):

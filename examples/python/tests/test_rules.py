@@ -116,10 +116,12 @@ def test_reports(case, lambda_engine, tmp_path):
         app.advance(days=case["advanceDays"])
     if "forgetsSettle" not in case:
         app.settle()
+    printed = findings.take()
     found = app.losses
     lambda_engine.close()
+    printed |= findings.take()
     losses = [case["loss"]] if "loss" in case else []
-    for texts in found, app.losses, findings.take().values():
+    for texts in found, app.losses, printed.values():
         assert len(texts) == len(losses) and all(case["loss"] in text for text in texts), texts
     report = lambda_engine.report()
     assert all(part in report for part in losses + case.get("report", [])), report

@@ -18,7 +18,6 @@ from . import (
     children,
     clock,
     executor,
-    findings,
     hangs,
     hooks,
     isolation,
@@ -27,6 +26,7 @@ from . import (
     moto,
     powertools,
     sdk,
+    size,
     surroundings,
     threads,
 )
@@ -138,6 +138,7 @@ class Core:
             children.install()
             clock.install()
             hangs.install()
+            size.install()
             loggers.install()
             loops.install()
             self.cleanups.callback(powertools.forget_parameters, dict(powertools.get_parameter_providers()))
@@ -229,6 +230,7 @@ class Core:
         name = definition.name
         before = self.definitions.get(name, definition)
         definition.runs, definition.http = before.runs, definition.http or before.http
+        definition.unset_partial = before.unset_partial
         definition.logical_id = definition.logical_id or before.logical_id or name
         self.definitions[name], self.functions[name] = definition, Function(definition)
         if durable_config is not None:
@@ -544,7 +546,7 @@ def lambdainvoke_noticed(user: CData, what: int, key: CData, text: CData) -> Non
         return
     engine.history.add_loss(line)
     if what == lib.LI_PRIVATE_HEAR_LOSS:
-        findings.print_loss(ffi.string(key).decode(errors="replace"), line)
+        engine.findings.add_loss(ffi.string(key).decode(errors="replace"), line)
 
 
 @extern
@@ -553,10 +555,10 @@ def lambdainvoke_waiting(found: CData, function: CData, what: CData, is_pending:
 
 
 @extern
-def lambdainvoke_logged(user: CData, level: int, text: CData, size: int) -> None:
+def lambdainvoke_logged(user: CData, level: int, text: CData, length: int) -> None:
     engine: Core = ffi.from_handle(user)
     if level <= lib.LI_LOG_WARN and engine.handle:
-        line, explorer = ffi.unpack(text, min(size, 2000)).decode(errors="replace"), get_explorer()
+        line, explorer = ffi.unpack(text, min(length, 2000)).decode(errors="replace"), get_explorer()
         engine.note(line if explorer is None else explorer.use_logical_ids(line))
 
 

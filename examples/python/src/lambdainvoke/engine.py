@@ -279,7 +279,9 @@ class Engine:
 
     @property
     def losses(self) -> list[str]:
-        """The work that was lost, such as an event that has failed for good and has no destination. It has the first 1,000 losses."""
+        """The work that was lost, such as an event that has failed for good and has no destination. It has the first 1,000 losses.
+        A test that reads this is not told of its losses so far."""
+        self._core.findings.mark_losses_read()
         return list(self._core.history.losses)
 
     def report(self) -> str:

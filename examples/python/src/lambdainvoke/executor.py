@@ -311,6 +311,7 @@ class Invocation:
             self._engine.history.has_other_clocks = not self._engine.is_real
         if self.activity.usage is not None:
             self.activity.usage.report()
+        self.environment.function.check_batch_response(self._run)
         if not self.environment.strands.has_crashed:
             self._note_unfinished_threads()
             self.environment.end_run()

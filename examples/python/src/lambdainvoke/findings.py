@@ -1,5 +1,6 @@
 """Collects what works in a test and would fail on AWS. A finding is in app.warnings, and is printed once when the process ends. The pytest
-plugin prints it in its summary instead. Lost work and refused calls are printed in the same way, but are no warnings."""
+plugin prints it in its summary instead. Lost work and refused calls are printed in the same way, but are no warnings. A loss is
+printed once for each test, unless that test has read it."""
 
 from __future__ import annotations
 
@@ -11,6 +12,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Collection, Iterable
 
 from . import api, permission_summary
+from .current_test import find_test_name
 
 if TYPE_CHECKING:
     from .core import Core
@@ -25,6 +27,7 @@ _KEPT = 1000  # of each kind
 
 _found: dict[str, str] = {}  # the texts of all engines that are not yet printed, with their prefixes, by their keys
 _n_found: Counter[str] = Counter()  # by kind
+_n_unread: Counter[str] = Counter()  # for the key of each loss in _found, the engines whose test has not read it
 
 
 class RefusedTemplate(UserWarning):
@@ -44,8 +47,21 @@ def _keep(kind: str, key: str, text: str) -> None:
         _found[key] = text
 
 
-def print_loss(key: str, text: str) -> None:
-    _keep("loss", key, _LOSS_PREFIX + text)
+def _keep_loss(key: str, text: str) -> bool:
+    """False: there are too many."""
+    if key not in _n_unread and len(_n_unread) >= _KEPT:
+        _found["more losses"] = f"{_LOSS_PREFIX}Only the first {_KEPT} losses are shown."
+        return False
+    _found.setdefault(key, _LOSS_PREFIX + text)
+    _n_unread[key] += 1
+    return True
+
+
+def _drop_loss(key: str) -> None:
+    _n_unread[key] -= 1
+    if _n_unread[key] <= 0:
+        del _n_unread[key]
+        _found.pop(key, None)
 
 
 def print_refusal(text: str) -> None:
@@ -63,6 +79,7 @@ class Findings:
         self._keys: set[str] = set()
         self._is_enforced = False
         self._n_read = 0  # of the library's
+        self._unread: dict[str, set[str]] = {}  # the keys of the losses, by their test
 
     def add_app(self, app_warnings: list[str], is_enforced: bool) -> None:
         """A missing permission is no Python warning, because a filter or `recwarn` would then change the result of a test."""
@@ -93,6 +110,18 @@ class Findings:
         for app_warnings in self._lists:
             app_warnings.append(warning)
 
+    def add_loss(self, key: str, text: str) -> None:
+        """Of a test's losses with one key, only the first is printed."""
+        test = find_test_name(self._engine.thread)
+        key = f"{test} {key}"
+        if key not in self._unread.get(test, ()) and _keep_loss(key, f"{test}: {text}" if test else text):
+            self._unread.setdefault(test, set()).add(key)
+
+    def mark_losses_read(self) -> None:
+        """Those of other tests that share the engine are still printed, and so are later ones."""
+        for key in self._unread.pop(find_test_name(self._engine.thread), ()):
+            _drop_loss(key)
+
     def collect(self, place: str = "") -> None:
         """Read the library's new findings. place is the line that has caused them."""
         target = f"/_lambdainvoke/findings?All=true&Skip={self._n_read}"
@@ -106,6 +135,7 @@ def take() -> dict[str, str]:
     found = dict(_found)
     _found.clear()
     _n_found.clear()
+    _n_unread.clear()
     return found
 
 

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 __tracebackhide__ = True  # pytest shows the line of the test, and that of the handler
 Handler = Callable[[Any, Any], Any]
 Destination: TypeAlias = "Queue | Topic | Bus | Function | str"
+Source: TypeAlias = "Queue | Stream | TableStream"
 _POSITIONS = {"TRIM_HORIZON": lib.LI_POSITION_TRIM_HORIZON, "LATEST": lib.LI_POSITION_LATEST}
 _NOT_JSON = (
     "Object of type bytes is not JSON serializable: the handler succeeded, but its bytes are not JSON, which invoke() decodes. "
@@ -67,6 +68,7 @@ class Definition:
     warnings: list[str] = field(default_factory=list)  # for a function of a template, this is app.warnings
     more_variables: dict[str, str] = field(default_factory=dict)  # of load(env=)
     unusable: str = ""  # why it cannot run
+    unset_partial: dict[str, Source] = field(default_factory=dict)  # of its mappings without partial=, by ARN
     http: Http | None = None
     executions: Executions | None = None  # None: it is not durable
     runs: deque[Record] = field(default_factory=lambda: deque(maxlen=KEPT))
@@ -80,6 +82,20 @@ class Definition:
     def find_run(self, request_id: str) -> Record | None:
         runs = list(self.runs) if self.engine.is_real else self.runs  # workers may add to them meanwhile
         return next((run for run in itertools.islice(reversed(runs), 1000) if run.request_id == request_id), None)
+
+    def check_batch_response(self, run: Record) -> None:
+        """A mapping without partial= heeds batchItemFailures, unlike one with AWS's defaults."""
+        source = self.unset_partial.get(run.find_source_of_item_failures()) if self.unset_partial else None
+        if source is None:
+            return
+        method = "on_queue" if isinstance(source, Queue) else "on_stream"
+        self.engine.findings.add(
+            f"{self.name} partial {source.arn}",
+            f"{self.logical_id} returns batchItemFailures for {source.name}, but AWS ignores them by default, "
+            "and does not retry those items",
+            f"Pass partial=True to {method}(), and add ReportBatchItemFailures to the FunctionResponseTypes of the deployed mapping.",
+            "partial",
+        )
 
     def warn(self, text: str) -> None:
         """Each text is given once."""
@@ -211,10 +227,9 @@ class Function(Resource):
 
         partial   True is ReportBatchItemFailures as on AWS, where a response such as "ok" fails the whole batch. False ignores the
                   response. Without it, an object with batchItemFailures is honoured, and every other response is a success.
+                  Failures that it reports are then a finding, because AWS ignores them by default.
         """
-        return self._map(
-            new_struct("li_mapping_spec"), need_queue(queue, "the queue").arn, batch, window, filters, partial
-        )
+        return self._map(new_struct("li_mapping_spec"), need_queue(queue, "the queue"), batch, window, filters, partial)
 
     def on_stream(
         self,
@@ -246,16 +261,21 @@ class Function(Resource):
         spec.max_attempts = 0 if retries is None else need_number(retries, "retries") + 1
         spec.max_age_ms = 0 if max_age is None else need_number(max_age, "max_age", 1000)
         spec.tumbling_ms = need_number(tumbling_window, "tumbling_window", 1000)
-        return self._map(
-            spec, stream.stream_arn if isinstance(stream, TableStream) else stream.arn, batch, window, filters, partial
-        )
+        return self._map(spec, stream, batch, window, filters, partial)
 
     def _map(
-        self, spec: CData, arn: str, batch: int, window: float, filters: Sequence[object] | None, partial: bool | None
+        self,
+        spec: CData,
+        source: Source,
+        batch: int,
+        window: float,
+        filters: Sequence[object] | None,
+        partial: bool | None,
     ) -> Function:
         if partial is not None and not isinstance(partial, bool):
             raise TypeError(f"partial must be True or False, but is {partial!r}")
         text = need_json(filters, "the list of filters") if filters else None
+        arn = source.stream_arn if isinstance(source, TableStream) else source.arn
         fill(spec, source_arn=arn, function=self._name, filters=text)
         spec.batch_size, spec.window_ms = need_number(batch, "batch"), need_number(window, "window", 1000)
         spec.response_types = {
@@ -264,6 +284,8 @@ class Function(Resource):
             False: 0,
         }[partial]
         attempt(lib.li_mapping_create, self._engine.open(), spec, ffi.NULL)
+        if partial is None:
+            self._definition.unset_partial[arn] = source
         return self
 
 

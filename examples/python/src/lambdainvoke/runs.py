@@ -122,6 +122,16 @@ class Record(Run):
             return True
         return self.error is not None
 
+    def find_source_of_item_failures(self) -> str:
+        """The ARN of the batch's source if the response reports failed items, or else ""."""
+        result = self.result if b"batchItemFailures" in self._response else None
+        if not isinstance(result, dict) or not result.get("batchItemFailures"):
+            return ""
+        match self.event:
+            case {"Records": [{"eventSourceARN": str(arn)}, *_]}:
+                return arn
+        return ""
+
     def describe(self) -> str:
         error = self.error
         if error is not None:

@@ -17,7 +17,7 @@ from contextlib import ExitStack, contextmanager
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Iterator
 
-from . import hangs
+from . import hangs, size
 from .activity import scheduled
 from .clock import real_sleep
 from .connections import Connections
@@ -86,6 +86,7 @@ class _Watch:
             name = invocation.environment.function.logical_id
             self._engine.note(f"{name} is blocked, perhaps by a lock in a database, so the other runs go on")
         invocation.was_blocked = invocation.is_blocked = True
+        size.excuse_waits()  # the other run would not have held its lock for so long
         try:
             invocation.delay(strand, max(1, -((self._engine.elapsed_ns() - wake_ns) // 1_000_000)))
         finally:
