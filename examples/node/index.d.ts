@@ -370,7 +370,7 @@ export class Engine {
   }
   /** Send the SDK's requests for other services to an emulator. Call it before `load`. */
   useEmulator(url: Path): this
-  /** Stop intercepting the SDK. */
+  /** Stop intercepting the SDK, and give the process your AWS identity until this engine is closed. */
   useNetwork(): this
   occur(
     kind: string,

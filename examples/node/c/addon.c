@@ -397,14 +397,6 @@ CALL(find_expired, "findExpired")
     li_private_test_find_expired(w->engine);
 }
 
-/* (): the names of the environment variables that handlers do not get */
-CALL(secrets, "secrets")
-{
-    push_list();
-    for (size_t i = 0; li_private_secret_variable(i); i++)
-        append_text(li_private_secret_variable(i));
-}
-
 /* (engine): says where Lambda has stopped a recursive loop since the previous call, or is undefined */
 CALL(check_loops, "checkLoops")
 {

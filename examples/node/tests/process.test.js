@@ -1,4 +1,4 @@
-// What the package does to its process: nothing when it is imported, and nothing that the test notices while an engine is open.
+// What the package does to its process: little when it is imported, and nothing that the test notices while an engine is open.
 'use strict'
 
 const assert = require('node:assert/strict')
@@ -41,15 +41,15 @@ function open(t, options) {
 }
 
 // Node defines some members as getters until their first use, and those have no value before.
-test('importing the package only defines awslambda', () => {
+test('importing the package only defines awslambda, and guards the ways to AWS', () => {
   const isChanged = (members, name, value) =>
     !members.has(name) || (members.get(name) !== undefined && !Object.is(members.get(name), value))
   const changed = before.flatMap((members, i) =>
-    [...after[i]].filter(([name, value]) => isChanged(members, name, value))
+    [...after[i]].filter(([name, value]) => value instanceof Object && isChanged(members, name, value))
   )
   assert.deepEqual(
     changed.map(([name]) => name),
-    ['awslambda']
+    ['structuredClone', 'awslambda', 'env', 'connect', 'write', 'connect', '_resolveFilename']
   )
 })
 
@@ -60,9 +60,8 @@ test('only the guards stay after the last engine is closed', async () => {
   const changed = snapshot().flatMap((members, i) =>
     [...members].filter(([name, value]) => after[i].get(name) instanceof Object && after[i].get(name) !== value)
   )
-  const guards = 'connect debug error exit info log setInterval setTimeout trace warn'
-  const loader = '_resolveFilename'
-  assert.deepEqual(new Set(changed.map(([name]) => name).sort()), new Set(`${loader} ${guards}`.split(' ')))
+  const guards = 'debug error exit info log setInterval setTimeout trace warn'
+  assert.deepEqual(new Set(changed.map(([name]) => name).sort()), new Set(guards.split(' ')))
   assert.equal(new Date().constructor, Date)
 })
 
@@ -92,13 +91,12 @@ test('a private API that has gone fails the test, with the package and its versi
   )
 })
 
-test('process.env can be cloned and inherited from, and is itself again afterwards', t => {
+test('process.env can be cloned and inherited from, also after the engine is closed', t => {
   const engine = open(t)
   Object.create(process.env).ONLY_FOR_THE_CHILD = '1'
   assert.deepEqual([process.env.ONLY_FOR_THE_CHILD, structuredClone(process.env).PATH], [undefined, env.PATH])
   engine.close()
-  assert.equal(process.env, env)
-  assert.equal(structuredClone(env).PATH, env.PATH)
+  assert.equal(structuredClone(process.env).PATH, env.PATH)
 })
 
 test('a handler can use process.env and the timers from before the first engine', async t => {

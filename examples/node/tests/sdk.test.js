@@ -21,7 +21,7 @@ const dynalite = require('dynalite')
 const { Engine, explore } = require('lambdainvoke')
 const { project } = require('./runners/project.js')
 
-const { handle } = NodeHttpHandler.prototype
+const ownRegion = process.env.AWS_REGION
 const template = join(__dirname, 'shop/template.yaml')
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
 let engine
@@ -109,18 +109,12 @@ test('a handler that outlives its engine opens no socket', async () => {
   assert.deepEqual([outcome !== undefined, connect.callCount()], [true, 0])
 })
 
-test('the hooks and the default variables go with the last engine', () => {
+test('the default region goes with the last engine', () => {
   const other = new Engine()
   engine.close()
-  assert.notEqual(NodeHttpHandler.prototype.handle, handle)
+  assert.ok(process.env.AWS_REGION)
   other.close()
-  assert.equal(NodeHttpHandler.prototype.handle, handle)
-  assert.notEqual(process.env.AWS_ACCESS_KEY_ID, 'testing')
-})
-
-test('useNetwork removes the hooks', () => {
-  engine.useNetwork().useNetwork()
-  assert.equal(NodeHttpHandler.prototype.handle, handle)
+  assert.equal(process.env.AWS_REGION, ownRegion)
 })
 
 test('with two engines, a request goes to the one that has the resource, or to requestHandler', async () => {
@@ -313,9 +307,9 @@ test("a handler has the developer's key and profile only after useNetwork", asyn
     process.env = before
     rmSync(folder, { recursive: true })
   })
+  await new SQS({ profile: 'work' }).config.credentials() // the SDK reads the file once, for all handlers
   engine = new Engine()
   forbidSockets()
-  await new SQS({ profile: 'work' }).config.credentials() // the SDK reads the file once, for all handlers
   const findKey = async () => (await new SQS().config.credentials()).accessKeyId
   const findKeys = async prefix => [
     await engine.function(`${prefix}-plain`, findKey).invoke({}),

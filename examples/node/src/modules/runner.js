@@ -292,6 +292,10 @@ const runner = detectRunner()
 const reported = new WeakMap() // the engines that each test reports on
 let isPrepared = false
 
+// sdk-hooks.js must hear of the SDK's modules even if no engine is ever created.
+modules.redirectRequire()
+if (runner === jestRunner) runner.prepare()
+
 module.exports = {
   name: runner.name,
   loads: isModule => runner.loads(isModule),
@@ -320,7 +324,6 @@ module.exports = {
   prepare() {
     if (isPrepared) return
     isPrepared = true
-    modules.redirectRequire()
     runner.prepare()
   },
 

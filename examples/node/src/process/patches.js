@@ -1,8 +1,8 @@
 'use strict'
 
-// Everything that changes Node's globals and core modules. Nothing is changed until an engine is created, except that the global awslambda is
-// defined. After the last engine is closed, the wrappers are removed. The guards stay, because the callbacks of a handler can still run: they
-// keep its timers, output, exit and requests from the test's process. outer.js loads this file.
+// Everything that changes Node's globals and core modules. The import of the package makes only the changes that keep the process from AWS, and
+// defines the global awslambda. An engine adds the wrappers, which are removed after the last one is closed, and the guards. Those stay, because the
+// callbacks of a handler can still run: they keep its timers, output and exit from the test's process. outer.js loads this file.
 
 const { syncBuiltinESMExports } = require('node:module')
 const { bundle } = require('../modules/bundle.js')
@@ -14,6 +14,7 @@ const globals = require('./globals.js')
 const hangs = require('./hangs.js')
 const httpPatches = require('./http-patches.js')
 const invokeStore = require('../runtime/invoke-store.js')
+const isolation = require('./isolation.js')
 const localTime = require('../time/local-time.js')
 const middy = require('./middy.js')
 const modules = require('../modules/modules.js')
@@ -29,7 +30,7 @@ const variables = require('./variables.js')
 const work = require('./work.js')
 const { Wrappers } = require('./wrap.js')
 
-const wrappersOf = new WeakMap() // by realm: { wrappers, guards }
+const wrappersOf = new WeakMap() // by realm: { wrappers, guards, fromImport }
 let nUsers = 0 // open engines and explorations
 let lastDate // the global Date after the last apply()
 
@@ -38,11 +39,16 @@ function prepare(realm) {
   if (wrappersOf.has(realm)) return
   const wrappers = new Wrappers()
   const guards = new Wrappers()
-  wrappersOf.set(realm, { wrappers, guards })
+  const fromImport = new Wrappers()
+  wrappersOf.set(realm, { wrappers, guards, fromImport })
   if (realm !== globalThis) sdkHooks.forgetSandbox()
   for (const part of [scope, random, variables, clock, readings, localTime, files, belongings, work, modules, sdkHooks])
-    part.register(wrappers, realm, guards)
+    part.register(wrappers, realm, guards, fromImport)
   streaming.install(realm)
+  isolation.begin(realm)
+  variables.open(realm.process)
+  fromImport.apply()
+  scope.outside(syncBuiltinESMExports)
 }
 
 // Is repeated at each cold start, because a test may have removed a mock or fake timers since.
@@ -50,8 +56,8 @@ function apply(realm) {
   let hasChanged = false
   scope.keepCapturingCrashes()
   for (const each of new Set([globalThis, realm])) {
-    const { wrappers, guards } = wrappersOf.get(each)
-    hasChanged = [wrappers.apply(), guards.apply(), variables.open(each.process), hasChanged].includes(true)
+    const changes = Object.values(wrappersOf.get(each)).map(patches => patches.apply())
+    hasChanged = [...changes, variables.open(each.process), hasChanged].includes(true)
     invokeStore.install(each)
   }
   if (hasChanged) scope.outside(syncBuiltinESMExports)
@@ -71,11 +77,8 @@ function retain(realm) {
 
 // A handler that is cut off in the middle of its work goes on for a moment, and must not get the test's file system then.
 function release(realm, hasRunningHandlers = false) {
-  if (--nUsers > 0) return
-  for (const each of new Set([globalThis, realm])) {
-    variables.close(each.process)
-    if (!hasRunningHandlers) wrappersOf.get(each).wrappers.restore()
-  }
+  if (--nUsers > 0 || hasRunningHandlers) return
+  for (const each of new Set([globalThis, realm])) wrappersOf.get(each).wrappers.restore()
   scope.outside(syncBuiltinESMExports)
 }
 
@@ -103,6 +106,7 @@ module.exports = {
   DeployedBuild,
   clock,
   httpPatches,
+  isolation,
   middy,
   modules,
   powertools,

@@ -1,11 +1,12 @@
 'use strict'
 
-// While an engine is open, process.env is a view that depends on the running handler. The handler of a strict function has only its own
-// environment variables. Any other handler has its own on top of the test's. patches.js opens and closes the view.
+// process.env is a view that depends on the running handler. The handler of a strict function has only its own
+// environment variables. Any other handler has its own on top of the test's. patches.js opens the view.
 
 const fs = require('node:fs')
 const util = require('node:util')
 const { findOwnPart } = require('../modules/copies.js')
+const { isOwnEndpoint } = require('./isolation.js')
 const { running } = require('./scope.js')
 const { callersOf, fileOf, isLibrary } = require('./wrap.js')
 
@@ -36,6 +37,16 @@ function explainHidden(scope, name, trap) {
   )
 }
 
+let hasMissedServiceEndpoint = false // in the previous read
+
+// Our AWS_ENDPOINT_URL is for child processes and workers. The SDKs of this thread keep AWS's host names, which fakes, presigned URLs and the check of
+// permissions need. An SDK, bundled or not, reads that variable right after it has missed AWS_ENDPOINT_URL_<SERVICE>. A copy of process.env does not.
+function hideEndpointFromSdk(name, value) {
+  const isSdk = hasMissedServiceEndpoint && name === 'AWS_ENDPOINT_URL'
+  hasMissedServiceEndpoint = value === undefined && String(name).startsWith('AWS_ENDPOINT_URL_')
+  return isSdk && isOwnEndpoint(value) ? undefined : value
+}
+
 function makeView(process, real) {
   const isSealed = scope => scope.conditions?.process === process
   const holder = name => {
@@ -53,7 +64,7 @@ function makeView(process, real) {
     const variables = holder(name)
     if (variables !== real && !(name in variables) && Object.hasOwn(real, name))
       explainHidden(running.getStore(), name, get)
-    return variables[name]
+    return hideEndpointFromSdk(name, variables[name])
   }
 
   const view = new Proxy(real, {
@@ -96,7 +107,7 @@ function addFallback(real) {
   Reflect.setPrototypeOf(real, new Proxy(Object.getPrototypeOf(real) ?? {}, { get }))
 }
 
-const views = new WeakMap() // by real object, because modules keep the view from one engine to the next
+const views = new WeakMap() // by real object, because a test may put back one that it has replaced
 
 // Tests often replace process.env with a copy, so this is repeated before each invocation. Returns whether process.env has changed.
 function open(process) {
@@ -108,16 +119,12 @@ function open(process) {
   return true
 }
 
-function close(process) {
-  process.env = targets.get(process.env) ?? process.env
-}
-
 // Node's own function would change the real variables. Those that are set already take precedence.
 function loadEnvFile({ env }, path = '.env') {
   for (const [name, value] of Object.entries(util.parseEnv(fs.readFileSync(path, 'utf8')))) env[name] ??= value
 }
 
-function register(wrappers, realm) {
+function register(wrappers, realm, guards, fromImport) {
   if (realm.process.loadEnvFile) {
     wrappers.around(realm.process, 'loadEnvFile', (usual, self, args) =>
       running.getStore() ? loadEnvFile(realm.process, ...args) : usual.apply(self, args)
@@ -125,9 +132,9 @@ function register(wrappers, realm) {
   }
   // A proxy cannot be cloned.
   if (!realm.structuredClone) return
-  wrappers.around(realm, 'structuredClone', (usual, _, args) =>
+  fromImport.around(realm, 'structuredClone', (usual, _, args) =>
     targets.has(args[0]) ? usual({ ...args[0] }) : usual(...args)
   )
 }
 
-module.exports = { close, open, register }
+module.exports = { open, register }

@@ -225,8 +225,8 @@ function trackSocket(socket, expectsResponse) {
   })
 }
 
-function registerSockets(guards) {
-  guards.around(Socket.prototype, 'connect', (usual, socket, args) => {
+function registerSockets(fromImport) {
+  fromImport.around(Socket.prototype, 'connect', (usual, socket, args) => {
     if (isProbing() || running.getStore()?.isClosing) return refuseToConnect(socket) // see belongings.js
     noteConnect(socket)
     const result = usual.apply(socket, args)
@@ -234,7 +234,7 @@ function registerSockets(guards) {
     trackSocket(socket, false)
     return result
   })
-  guards.around(Socket.prototype, 'write', (usual, socket, args) => {
+  fromImport.around(Socket.prototype, 'write', (usual, socket, args) => {
     if (isProbing() && socket.remoteAddress && refuse(socket)) return false
     noteWrite(socket)
     trackSocket(socket, true)
@@ -242,8 +242,8 @@ function registerSockets(guards) {
   })
 }
 
-function register(wrappers, realm, guards) {
-  if (realm === globalThis) registerSockets(guards)
+function register(wrappers, realm, guards, fromImport) {
+  if (realm === globalThis) registerSockets(fromImport)
   // In Node.js 26, a job of Web Crypto has no callback, so it looks like a synchronous one.
   const subtle = realm === globalThis ? Object.getPrototypeOf(webcrypto.subtle) : {}
   for (const name of Object.keys(subtle))

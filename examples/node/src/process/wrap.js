@@ -1,7 +1,7 @@
 'use strict'
 
 // Replaces functions of Node's globals and core modules with wrappers. Each part of the package registers its wrappers when it is loaded, and
-// patches.js applies them when an engine is created, so that importing the package changes nothing. The functions at the end find the caller of a function.
+// patches.js applies them. The functions at the end find the caller of a function.
 
 const { isAbsolute, sep } = require('node:path')
 const { fileURLToPath } = require('node:url')

@@ -3,13 +3,16 @@
 // The conditions of AWS, under which the handler of a strict function runs. environment.js gives them to the function's scope, where
 // variables.js, files.js, local-time.js and handler.js apply them.
 
-// The test's variables that a handler keeps: the keys and endpoints of the SDK, and what child processes and coverage need.
-const INHERITED =
-  /^(AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN|CA_BUNDLE|ENDPOINT_URL\w*)|NODE_V8_COVERAGE|PATH|PATHEXT|COMSPEC|SYSTEMROOT)$/i
+const { isolation } = require('../process/outer.js')
+
+// The test's variables that a handler keeps: the identity and the endpoints of the SDK, and what child processes and coverage need.
+const INHERITED = /^(AWS_(CA_BUNDLE|ENDPOINT_URL\w*)|NODE_V8_COVERAGE|PATH|PATHEXT|COMSPEC|SYSTEMROOT)$/i
+const isInherited = name => INHERITED.test(name) || isolation.isIdentityVariable(name)
 
 // Adds to a function's variables those that it does not get from the test any more. lambdaVariables are those of executor.c.
 function addInherited(variables, lambdaVariables) {
-  for (const name of Object.keys(process.env)) if (INHERITED.test(name)) variables[name] ??= process.env[name]
+  for (const name of Object.keys(process.env))
+    if (isInherited(name) && !(name in variables)) variables[name] = process.env[name]
   for (const [name, value] of lambdaVariables) variables[name] ??= value
 }
 

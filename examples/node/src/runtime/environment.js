@@ -11,11 +11,11 @@ const { FAILED, Invocation, failsTest } = require('./invocation.js')
 const coldStart = require('../modules/cold-start.js')
 const {
   httpPatches,
+  isolation,
   patches,
   scope: { Scope, running }
 } = require('../process/outer.js')
 const { Run } = require('../engine/run.js')
-const { credentials } = require('../sdk/sdk.js')
 
 const GONE = 3
 const MAX_NOTES = 20 // for each function
@@ -165,11 +165,10 @@ class Environment {
   #makeVariables(settings, reserved) {
     const { fn } = this
     const region = (typeof fn._source === 'function' && !fn.logicalId && process.env.AWS_REGION) || fn._engine.region // a test may have set its own
-    const secrets = fn._driver.sdk.isIntercepting ? fn._driver.addon.secrets() : [] // the developer's tokens for AWS
+    const isIsolated = fn._driver.sdk.isIntercepting && !isolation.isOff
     const variables = Object.assign(
       Object.create(OF_INVOCATION),
-      credentials(),
-      Object.fromEntries(secrets.map(name => [name, undefined])),
+      isIsolated && isolation.listChanges(process.env), // a concurrent test may have called useNetwork()
       !settings.Runtime && { AWS_EXECUTION_ENV: `AWS_Lambda_nodejs${parseInt(process.versions.node)}.x` },
       { LAMBDA_TASK_ROOT: fn._source.folder ?? process.cwd(), _HANDLER: 'index.handler' },
       reserved,
@@ -177,7 +176,7 @@ class Environment {
       settings.Environment?.Variables,
       fn._variables
     )
-    if (variables.AWS_PROFILE && fn._engine._driver.sdk.isIntercepting) {
+    if (variables.AWS_PROFILE && isIsolated) {
       this.note('has AWS_PROFILE, which is hidden until the test calls engine.useNetwork()')
       variables.AWS_PROFILE = undefined // the SDK ranks it above the placeholder key
     }

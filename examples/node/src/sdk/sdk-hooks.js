@@ -1,44 +1,63 @@
 'use strict'
 
-// Takes the requests of the AWS SDK to sdk.js while an engine is open. The hook is on the prototypes of NodeHttpHandler and NodeHttp2Handler, so it
-// also catches clients that exist already. An SDK that is bundled into a handler has classes of its own, and is caught when it connects.
+// Takes the requests of the AWS SDK to sdk.js, and refuses those for AWS while no engine is open. The hook is on the prototypes of
+// NodeHttpHandler and NodeHttp2Handler, so it also catches clients that exist already. A bundled SDK has classes of its own, and is caught when it connects.
 // A second hook, on Client, tells faults.js about the calls of an explored test.
 
-const { createServer } = require('node:http')
+const { AsyncLocalStorage } = require('node:async_hooks')
+const { Agent, createServer } = require('node:http')
 const { Duplex } = require('node:stream')
 const tls = require('node:tls')
+const { USE_AWS, findAwsHost, isAwsHost, readTlsOptions } = require('./aws-hosts.js')
+const { LambdaError } = require('../engine/errors.js')
 const { askFake, isHttpFaked, isProbing, refuseToConnect } = require('./fakes.js')
 const { packageOf } = require('../modules/packages.js')
+const isolation = require('../process/isolation.js')
+const printedFindings = require('../process/printed-findings.js')
 const { relyOn } = require('../process/private-apis.js')
 const { running } = require('../process/scope.js')
 const { isMock } = require('../process/wrap.js')
 
-// The DNS suffixes of AWS's partitions, each with its dual-stack one, and that of function URLs. A test compares them with the SDK's partition data.
-const AWS_DOMAINS = [
-  ...['amazonaws.com', 'api.aws', 'on.aws'],
-  ...['amazonaws.com.cn', 'amazonwebservices.com.cn'],
-  ...['amazonaws.eu', 'amazonwebservices.eu'],
-  ...['c2s.ic.gov', 'api.aws.ic.gov'],
-  ...['sc2s.sgov.gov', 'api.aws.scloud'],
-  ...['cloud.adc-e.uk', 'api.cloud-aws.adc-e.uk'],
-  ...['csp.hci.ic.gov', 'api.aws.hci.ic.gov']
-]
-
-function isAwsHost(host) {
-  const name = String(host).toLowerCase().replace(/\.$/, '')
-  return AWS_DOMAINS.some(domain => name.endsWith(`.${domain}`))
-}
-
 const SENT = Symbol('lambdainvoke') // in the options of a request: what faults.js knows about its call
 
-const classes = new Map() // to { name, wrap, isOfSandbox, usual, hook }; usual is the method that the hook has replaced
+const classes = new Map() // to { name, wrap, isOfSandbox, hook }
 let open = [] // the Sdk of each open engine, newest first
+
+const leaving = new AsyncLocalStorage() // true for a request that sdk.js has decided to send to AWS
+
+const isOwnEndpoint = (host, port) => isolation.isOwnEndpoint(`http://${host}:${port}`)
+
+// A client has our endpoint if its code has read AWS_ENDPOINT_URL. It would otherwise have that of AWS.
+const isForAws = ({ hostname, port }) => isAwsHost(hostname) || isOwnEndpoint(hostname, port)
+
+// Takes the place of an Sdk while no engine is open.
+const withoutEngine = {
+  get isIntercepting() {
+    return isolation.isInEffect()
+  },
+
+  async handle(request, options, usual, askFake) {
+    if (!isForAws(request)) return usual()
+    const faked = await askFake?.(request)
+    if (faked) return faked
+    const text =
+      `a request for ${isAwsHost(request.hostname) ? request.hostname : 'AWS'} was not sent to AWS, because this process has imported lambdainvoke, ` +
+      `and no engine is open. Open an engine, give the client an endpoint, or set ${USE_AWS}=1 to use your account`
+    printedFindings.add('refusal', text, text, false)
+    throw new LambdaError('LI_E_NOTSUP', text)
+  }
+}
+
+function findSdk(request) {
+  const owner = request && open.length > 1 ? open.find(sdk => sdk.owns(request)) : undefined
+  return running.getStore()?.driver.sdk ?? owner ?? open[0] ?? withoutEngine
+}
 
 const wrapHandle = usual =>
   function (request, options) {
-    const sdk = running.getStore()?.driver.sdk ?? ((open.length > 1 && open.find(sdk => sdk.owns(request))) || open[0])
+    const sdk = findSdk(request)
     const send = (sent = request) => usual.call(this, sent, options)
-    if (!sdk?.isIntercepting) return send()
+    if (!sdk.isIntercepting) return send()
     return sdk.handle(request, options, send, isHttpFaked() ? sent => askFake(sent, () => send(sent)) : undefined)
   }
 
@@ -71,12 +90,7 @@ const HOOKS = [
 function hook({ prototype }, entry) {
   const usual = prototype[entry.name]
   if (isMock(usual) || usual === entry.hook) return
-  entry.usual = usual
   entry.hook = prototype[entry.name] = entry.wrap(usual)
-}
-
-function unhook({ prototype }, entry) {
-  if (prototype[entry.name] === entry.hook) prototype[entry.name] = entry.usual
 }
 
 // Is told of each CommonJS module, perhaps just before it is evaluated.
@@ -90,23 +104,24 @@ function noteModule(file, module, isOfSandbox) {
       if (!relyOn(typeof Class.prototype?.[name] === 'function', `${Class.name}.prototype.${name}`, owner, folder))
         continue
       classes.set(Class, { name, wrap, isOfSandbox })
-      if (open.length > 0) hook(Class, classes.get(Class))
+      hook(Class, classes.get(Class))
     }
   })
 }
 
+// The test may have removed a mock since the last engine.
 function add(sdk) {
-  if (open.unshift(sdk) === 1) classes.forEach((entry, Class) => hook(Class, entry))
+  open.unshift(sdk)
+  classes.forEach((entry, Class) => hook(Class, entry))
 }
 
 function remove(sdk) {
   open = open.filter(other => other !== sdk)
-  if (open.length === 0) classes.forEach((entry, Class) => unhook(Class, entry))
 }
 
 // A test file of jest has ended, and may have left engines open.
 function forgetSandbox() {
-  open.forEach(remove)
+  open = []
   classes.forEach((entry, Class) => entry.isOfSandbox && classes.delete(Class))
 }
 
@@ -141,12 +156,11 @@ class Connection extends Duplex {
   }
 }
 
-async function serve(sdk, scope, hostname, incoming, outgoing) {
+async function serve(sdk, scope, origin, incoming, outgoing) {
   const chunks = []
   for await (const chunk of incoming) chunks.push(chunk)
   const request = {
-    protocol: 'https:',
-    hostname,
+    ...origin,
     method: incoming.method,
     path: incoming.url,
     headers: incoming.headers,
@@ -156,18 +170,20 @@ async function serve(sdk, scope, hostname, incoming, outgoing) {
   response.body.pipe(outgoing.writeHead(response.statusCode, { ...response.headers, connection: 'close' }))
 }
 
-function connectInMemory(sdk, scope, hostname, { ALPNProtocols }) {
+// origin has the protocol, the hostname and perhaps the port.
+function connectInMemory(sdk, origin, { ALPNProtocols }) {
+  const scope = running.getStore()
   const [client, server] = [new Connection(), new Connection()]
   Object.assign(client, { peer: server, encrypted: true, authorized: true, connecting: true })
   server.peer = client
   createServer((incoming, outgoing) =>
-    serve(sdk, scope, hostname, incoming, outgoing).catch(error => client.destroy(error))
+    serve(sdk, scope, origin, incoming, outgoing).catch(error => client.destroy(error))
   ).emit('connection', server)
   process.nextTick(() => {
     if (ALPNProtocols?.includes('h2') && !ALPNProtocols.includes('http/1.1')) {
       return client.destroy(
         new Error(
-          `no HTTP/2 connection to ${hostname} was opened. Give this client { requestHandler: engine.requestHandler }`
+          `no HTTP/2 connection to ${origin.hostname} was opened. Give this client { requestHandler: engine.requestHandler }`
         )
       )
     }
@@ -178,23 +194,30 @@ function connectInMemory(sdk, scope, hostname, { ALPNProtocols }) {
   return client
 }
 
-// For a handler, this stays in effect after the engine is closed, because one that was still running must not reach AWS then.
 function connectTls(usual, self, args) {
   if (isProbing()) return refuseToConnect(new Connection())
-  const scope = running.getStore()
-  const sdk = scope?.driver.sdk ?? open[0]
-  const options = {
-    ...(typeof args[0] !== 'object' && { port: args[0], host: args[1] }),
-    ...args.find(arg => typeof arg === 'object')
-  }
-  const hostname = options.servername || options.host
-  if (!sdk?.isIntercepting || Number(options.port) !== 443 || !isAwsHost(hostname)) return usual.apply(self, args)
-  const connection = connectInMemory(sdk, scope, hostname, options)
+  const sdk = findSdk()
+  const options = readTlsOptions(args)
+  const hostname = findAwsHost(options)
+  if (!hostname || !sdk.isIntercepting || leaving.getStore()) return usual.apply(self, args)
+  const connection = connectInMemory(sdk, { protocol: 'https:', hostname }, options)
   return typeof args.at(-1) === 'function' ? connection.once('secureConnect', args.at(-1)) : connection
 }
 
-function register(wrappers, realm, guards) {
-  if (realm === globalThis) guards.around(tls, 'connect', connectTls)
+function connectAgent(usual, self, args) {
+  const { host: hostname, port } = args[0] ?? {}
+  const sdk = findSdk()
+  if (!isOwnEndpoint(hostname, port) || !sdk.isIntercepting || isProbing()) return usual.apply(self, args)
+  return connectInMemory(sdk, { protocol: 'http:', hostname, port }, args[0])
 }
 
-module.exports = { SENT, add, forgetSandbox, isAwsHost, noteModule, register, remove }
+// Calls send(), whose connections to AWS are real.
+const sendToAws = send => leaving.run(true, send)
+
+function register(wrappers, realm, guards, fromImport) {
+  if (realm !== globalThis) return
+  fromImport.around(tls, 'connect', connectTls)
+  fromImport.around(Agent.prototype, 'createConnection', connectAgent)
+}
+
+module.exports = { SENT, add, forgetSandbox, isForAws, noteModule, register, remove, sendToAws }

@@ -1,13 +1,15 @@
 'use strict'
 
-// Decides who answers a request of the AWS SDK: the engine, the client's own endpoint, an emulator, or nobody. sdk-hooks.js brings the requests.
+// Decides who answers a request of the AWS SDK: the engine, the client's own endpoint, an emulator, AWS, or nobody. sdk-hooks.js brings the requests.
 
 const { Readable } = require('node:stream')
 const { toBuffer } = require('../engine/api.js')
+const { USE_AWS } = require('./aws-hosts.js')
 const { Bridge } = require('../project/emulator.js')
 const { LambdaError, read } = require('../engine/errors.js')
 const { sqsHostOf } = require('../engine/names.js')
 const {
+  isolation,
   scope: { running },
   sdkHooks
 } = require('../process/outer.js')
@@ -18,40 +20,19 @@ const { headerOf, send, targetOf } = require('./send.js')
 // The services of the engine, with the kind of their resources.
 const SERVICES = { sqs: 'queues', sns: 'topics', events: 'buses', kinesis: 'streams', lambda: 'functions' }
 
-// Without credentials, the SDK would ask the metadata service for some. A profile could make it log in.
-function credentials() {
-  return {
-    AWS_PROFILE: undefined,
-    ...(!process.env.AWS_ACCESS_KEY_ID && { AWS_ACCESS_KEY_ID: 'testing', AWS_SECRET_ACCESS_KEY: 'testing' })
-  }
-}
-
-// A real key could reach AWS in a presigned URL, or from a child process. Any other is harmless, and an emulator may check it.
-function hideRealKey() {
-  if (!/^A[KS]IA[A-Z0-9]{16,}(?<!EXAMPLE)$/.test(process.env.AWS_ACCESS_KEY_ID)) return {}
-  return { AWS_ACCESS_KEY_ID: 'testing', AWS_SECRET_ACCESS_KEY: 'testing', AWS_SESSION_TOKEN: undefined }
-}
-
-// The test's own clients need these, too, while an engine is open.
+// The test's own clients get the engine's region while an engine is open, unless the test has set its own.
 const defaults = {
   nUsers: 0,
+  region: undefined, // if it was set here
 
   add(region) {
     if (this.nUsers++ > 0) return
-    this.region = process.env.AWS_REGION ? undefined : region // undefined: the test has set its own
-    const variables = { ...credentials(), ...hideRealKey(), AWS_REGION: process.env.AWS_REGION || region }
-    this.changes = Object.entries(variables).map(([name, value]) => [name, process.env[name], value])
-    for (const [name, , value] of this.changes) this.set(name, value)
+    this.region = process.env.AWS_REGION ? undefined : region
+    if (this.region) process.env.AWS_REGION = region
   },
 
   remove() {
-    if (--this.nUsers > 0) return
-    for (const [name, before, value] of this.changes) if (process.env[name] === value) this.set(name, before)
-  },
-
-  set(name, value) {
-    if (value === undefined) delete process.env[name]
-    else process.env[name] = value
+    if (--this.nUsers === 0 && process.env.AWS_REGION === this.region) delete process.env.AWS_REGION
   }
 }
 
@@ -154,6 +135,7 @@ class Sdk {
       updateHttpClientConfig() {},
       httpHandlerConfigs: () => ({})
     }
+    isolation.hide(globalThis)
     sdkHooks.add(this)
     defaults.add(engine.region)
   }
@@ -171,12 +153,17 @@ class Sdk {
   }
 
   useNetwork() {
-    if (this.#engine && this.isIntercepting) this.#unhook()
+    if (!this.#engine || !this.isIntercepting) return
+    this.#unhook()
     this.isIntercepting = false
+    isolation.lend(globalThis, this)
   }
 
+  // The late callbacks of a handler do not reach AWS, even after useNetwork().
   close() {
     if (this.isIntercepting) this.#unhook()
+    isolation.takeBack(globalThis, this)
+    this.isIntercepting = true
     this.#engine = undefined
   }
 
@@ -214,7 +201,7 @@ class Sdk {
     const { fn } = running.getStore()?.environment ?? {}
     const denial = fn?._isChecked && fn._engine._findings.checkRequest(fn, request)
     if (denial) return toSdk(withHeaderObject(denial))
-    const faked = askFake && sdkHooks.isAwsHost(request.hostname) && !this.owns(request) && (await askFake(request))
+    const faked = askFake && sdkHooks.isForAws(request) && !this.owns(request) && (await askFake(request))
     const result = faked || (await this.#deliver(request, abortSignal, usual))
     const isNotFound = fn?._isChecked && result.response?.statusCode === 404 && serviceOf(request) === 's3'
     const isMissing = isNotFound && !(await lacksBucket(result.response)) && fn._engine._driver.isOpen
@@ -227,14 +214,16 @@ class Sdk {
   // The library's own requests begin here, because neither the role nor the test's fakes apply to them.
   async #deliver(request, abortSignal, usual) {
     const service = serviceOf(request)
-    const isForAws = sdkHooks.isAwsHost(request.hostname)
+    const isForAws = sdkHooks.isForAws(request)
     if (isForAws ? Object.hasOwn(SERVICES, service) : this.owns(request))
       return toSdk(await aborting(abortSignal, this.#askEngine(service, request)))
     if (isForAws && !this.bridge.emulator) {
+      if (isolation.isOff) return sdkHooks.sendToAws(() => usual(request))
       throw this.#refuse(
         request,
         'was not sent to AWS, because a lambdainvoke engine is open. ' +
-          'The engine answers SQS, SNS, EventBridge, Kinesis and Lambda. Mock this client, give it an endpoint, or call engine.useEmulator(url)'
+          'The engine answers SQS, SNS, EventBridge, Kinesis and Lambda. Mock this client, give it an endpoint, call engine.useEmulator(url), ' +
+          `or set ${USE_AWS}=1 to use your account`
       )
     }
     if (service !== 's3') this.#hasLeftData = true
@@ -283,4 +272,4 @@ class Sdk {
   }
 }
 
-module.exports = { Sdk, credentials }
+module.exports = { Sdk }
