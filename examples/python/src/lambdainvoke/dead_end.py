@@ -17,7 +17,6 @@ from typing import Any
 
 __tracebackhide__ = True
 _Socket: Any = socket.SocketType
-_PATH = "/lambdainvoke-isolation"  # tells this endpoint from a user's emulator
 _MOST_HEADER_BYTES = 65536
 _IDLE_S = 10
 _CODE = "NotImplemented"
@@ -28,10 +27,6 @@ _MESSAGE = (
 _XML = f"<Error><Code>{_CODE}</Code><Message>{_MESSAGE}</Message></Error>"
 _JSON = json.dumps({"__type": _CODE, "message": _MESSAGE})
 _XML_SERVICE = re.compile(rb"/(s3|route53|cloudfront)/aws4_request")
-
-
-def is_ours(url: str) -> bool:
-    return url.endswith(_PATH)
 
 
 def _choose_body(headers: bytes) -> tuple[str, str]:
@@ -102,4 +97,4 @@ def start() -> str:
         port = _listen()
     except OSError:
         port = 0
-    return f"http://127.0.0.1:{port}{_PATH}"
+    return f"http://127.0.0.1:{port}"

@@ -22,6 +22,7 @@ KEYS = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
 TOKENS = ("AWS_BEARER_TOKEN_BEDROCK", "AWS_CONTAINER_AUTHORIZATION_TOKEN", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE")
 _SWITCH = "LAMBDAINVOKE_USE_AWS"
 _ENDPOINT = "AWS_ENDPOINT_URL"
+_OWN_ENDPOINT = "LAMBDAINVOKE_OWN_ENDPOINT"  # tells a child, in each language, that its endpoint is no emulator
 _WITHOUT_PROFILES = {
     "AWS_CONFIG_FILE": os.devnull,
     "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
@@ -173,7 +174,7 @@ def _execute_child(
     if not uses_network() and not is_inheriting:
         given = os.environ if env is None else env
         names = set(map(os.fsdecode, given))
-        ours = {**_WITHOUT_PROFILES, _ENDPOINT: _State.endpoint}
+        ours = {**_WITHOUT_PROFILES, _ENDPOINT: _State.endpoint, _OWN_ENDPOINT: _State.endpoint}
         env = {name: value for name, value in ours.items() if name not in names} | dict(given)
     execute(child, args, executable, preexec_fn, close_fds, pass_fds, cwd, env, *rest)
 
@@ -193,13 +194,13 @@ def _is_turned_off() -> bool:
 
 def begin() -> None:
     """sdk.isolate() calls this once."""
-    if dead_end.is_ours(os.environ.get(_ENDPOINT, "")):  # of the parent process
-        del os.environ[_ENDPOINT]
+    if os.environ.get(_ENDPOINT) == os.environ.get(_OWN_ENDPOINT):  # that of the parent process
+        os.environ.pop(_ENDPOINT, None)
     if _is_turned_off():
         return
     _State.is_on = True
     _State.changes = _list_changes()
-    _State.endpoint = dead_end.start()
+    _State.endpoint = os.environ[_OWN_ENDPOINT] = dead_end.start()
     hide()
     hooks.wrap_for_good(os, "unsetenv", _unset)
     hooks.wrap_for_good(subprocess.Popen, "_execute_child", _execute_child)
