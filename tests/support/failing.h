@@ -52,7 +52,7 @@ static inline int is_named(const char *method, const char *prefix)
 
 /* The next call of this method hangs. It runs meanwhile, or else keeps its done for the test to call. */
 static struct {
-    const char *method;
+    const char *_Atomic method; /* workers read it in each of their calls */
     void (*meanwhile)(void);
     void (*done)(void *user, li_status status);
     void *user;
@@ -60,10 +60,11 @@ static struct {
 
 static inline int hangs(const char *method)
 {
-    if (!hang.method || strcmp(hang.method, method) != 0)
+    const char *wanted = hang.method;
+
+    if (!wanted || strcmp(wanted, method) != 0)
         return 0;
-    hang.method = NULL;
-    return 1;
+    return atomic_compare_exchange_strong(&hang.method, &wanted, NULL);
 }
 
 static inline void keep_done(void *user, li_status status)
