@@ -1,5 +1,9 @@
-/* time.c - Unix milliseconds as a date of the Gregorian calendar, in UTC. */
+/* time.c - Unix milliseconds as a date of the Gregorian calendar in UTC, and back. */
 #include "base/time.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #define LAST_MS UINT64_C(253402300799999) /* 9999-12-31T23:59:59.999Z; later times show as this */
 
@@ -43,6 +47,57 @@ int lii_date_seconds(const lii_date *date, int64_t *seconds)
         return -1;
     days = 365 * year + year / 4 - year / 100 + year / 400 + (153 * ((date->month + 9) % 12) + 2) / 5 + date->day - 1;
     *seconds = (((days - DAYS_400_YEARS - DAYS_TO_1970) * 24 + date->hour) * 60 + date->minute) * 60 + date->second;
+    return 0;
+}
+
+/* Z, +05, +0530 or +05:30 as seconds east of UTC. Returns 0, or -1 for any other text. */
+static int read_zone_offset(const char *text, int64_t *seconds)
+{
+    char digits[5] = "0000";
+    size_t len = strlen(text);
+    int has_sign = *text == '+' || *text == '-';
+    int has_colon = len == strlen("+hh:mm") && text[3] == ':';
+    int hours, minutes;
+
+    *seconds = 0;
+    if (strcmp(text, "Z") == 0)
+        return 0;
+    if (!has_sign || !(len == strlen("+hh") || len == strlen("+hhmm") || has_colon))
+        return -1;
+    memcpy(digits, text + 1, 2);
+    if (len > 3)
+        memcpy(digits + 2, text + len - 2, 2);
+    if (strspn(digits, "0123456789") != 4 || digits[2] > '5')
+        return -1;
+    hours = atoi(digits) / 100;
+    minutes = atoi(digits) % 100;
+    *seconds = hours * 3600 + minutes * 60;
+    if (*text == '-')
+        *seconds = -*seconds;
+    return 0;
+}
+
+int lii_time_read(const char *text, int64_t *ms)
+{
+    lii_date d = { 0 };
+    int64_t offset;
+    int64_t seconds = 0;
+    const char *rest = NULL;
+    double part = 0;
+    char *end;
+    int len = 0;
+
+    if (sscanf(text, "%4d-%2d-%2dT%2d:%2d:%2d%n", &d.year, &d.month, &d.day, &d.hour, &d.minute, &d.second, &len) ==
+            6 &&
+        lii_date_seconds(&d, &seconds) == 0)
+        rest = text + len;
+    if (rest && *rest == '.') {
+        part = strtod(rest, &end);
+        rest = end;
+    }
+    if (!rest || read_zone_offset(rest, &offset) != 0)
+        return -1;
+    *ms = (seconds - offset) * 1000 + (int64_t)(part * 1000);
     return 0;
 }
 

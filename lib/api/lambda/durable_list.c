@@ -52,58 +52,6 @@ void lii_query_all(const lii_request *request, const char *name, char out[100])
     }
 }
 
-/* Z, +05, +0530 or +05:30 as seconds east of UTC. Returns 0, or -1 for any other text. */
-static int read_offset(const char *text, int64_t *seconds)
-{
-    char digits[5] = "0000";
-    size_t len = strlen(text);
-    int has_sign = *text == '+' || *text == '-';
-    int has_colon = len == strlen("+hh:mm") && text[3] == ':';
-    int hours, minutes;
-
-    *seconds = 0;
-    if (strcmp(text, "Z") == 0)
-        return 0;
-    if (!has_sign || !(len == strlen("+hh") || len == strlen("+hhmm") || has_colon))
-        return -1;
-    memcpy(digits, text + 1, 2);
-    if (len > 3)
-        memcpy(digits + 2, text + len - 2, 2);
-    if (strspn(digits, "0123456789") != 4 || digits[2] > '5')
-        return -1;
-    hours = atoi(digits) / 100;
-    minutes = atoi(digits) % 100;
-    *seconds = hours * 3600 + minutes * 60;
-    if (*text == '-')
-        *seconds = -*seconds;
-    return 0;
-}
-
-/* 2026-12-24T12:00:00.5+05:30 or …Z as Unix milliseconds. 0, or -1: it is no such date. */
-static int read_date(const char *text, int64_t *ms)
-{
-    lii_date d = { 0 };
-    int64_t offset;
-    int64_t seconds = 0;
-    const char *rest = NULL;
-    double part = 0;
-    char *end;
-    int len = 0;
-
-    if (sscanf(text, "%4d-%2d-%2dT%2d:%2d:%2d%n", &d.year, &d.month, &d.day, &d.hour, &d.minute, &d.second, &len) ==
-            6 &&
-        lii_date_seconds(&d, &seconds) == 0)
-        rest = text + len;
-    if (rest && *rest == '.') {
-        part = strtod(rest, &end);
-        rest = end;
-    }
-    if (!rest || read_offset(rest, &offset) != 0)
-        return -1;
-    *ms = (seconds - offset) * 1000 + (int64_t)(part * 1000);
-    return 0;
-}
-
 /* Reads seconds since 1970, or a timestamp, which it may change. Returns 0 or -1. */
 static int parse_time_parameter(char *text, int64_t *ms)
 {
@@ -119,7 +67,7 @@ static int parse_time_parameter(char *text, int64_t *ms)
     }
     if (blank)
         *blank = '+'; /* the client did not escape the sign of the offset */
-    return read_date(text, ms);
+    return lii_time_read(text, ms);
 }
 
 /* A time of the query: seconds, or a date as the SDKs write it; standard without one. 0, or -1 when it is answered. */
