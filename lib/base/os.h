@@ -199,6 +199,9 @@ typedef struct lii_os_listener {
 /* It replaces a socket at path, so the caller must have locked the file. -EEXIST: something else is there. */
 int lii_os_listen(lii_os_listener *listener, const char *path, const char *file);
 int lii_os_accept(const lii_os_listener *listener); /* -EACCES: a peer was refused */
+/* The same for TCP on a free port of 127.0.0.1, where any user may connect. The first returns the port. */
+int lii_os_listen_on_loopback(lii_os_listener *listener);
+int lii_os_accept_any(const lii_os_listener *listener);
 void lii_os_listener_interrupt(const lii_os_listener *listener);
 /* Also removes path, unless that is NULL, as in a child of fork, or names another socket by now. */
 void lii_os_listener_close(const lii_os_listener *listener, const char *path);

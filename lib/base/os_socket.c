@@ -1,11 +1,12 @@
 /* os_socket.c - Unix domain sockets that only a file's owner can use, for control/listener.c and the command that
- * connects to it. Windows and WebAssembly have none. */
+ * connects to it, and a loopback port for the test kit. Windows and WebAssembly have none. */
 #include "base/os.h"
 
 #include "base/os_streams.h"
 
 #if defined LII_OS_LINUX || defined LII_OS_POSIX
 
+#include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -167,16 +168,54 @@ static int restrict_and_listen(lii_os_listener *listener, const char *path)
     return 0;
 }
 
+/* Returns 0, or -1 with errno. */
+static int open_interrupt(lii_os_listener *listener)
+{
+    lii_os_streams_reserve();
+    if (socketpair(AF_UNIX, TYPE, 0, listener->interrupt) != 0)
+        return -1;
+    fcntl(listener->interrupt[0], F_SETFD, FD_CLOEXEC);
+    fcntl(listener->interrupt[1], F_SETFD, FD_CLOEXEC);
+    return 0;
+}
+
+/* Returns the port. */
+static int bind_loopback(int fd)
+{
+    struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    socklen_t len = sizeof address;
+
+    if (bind(fd, (struct sockaddr *)&address, len) != 0 || listen(fd, BACKLOG) != 0 ||
+        getsockname(fd, (struct sockaddr *)&address, &len) != 0)
+        return -errno;
+    return ntohs(address.sin_port);
+}
+
+int lii_os_listen_on_loopback(lii_os_listener *listener)
+{
+    int result;
+
+    if (open_interrupt(listener) != 0)
+        return -errno;
+    listener->fd = prepare_socket(socket(AF_INET, TYPE, 0));
+    result = listener->fd < 0 ? listener->fd : bind_loopback(listener->fd);
+    if (result < 0)
+        lii_os_listener_close(listener, NULL);
+    return result;
+}
+
+int lii_os_accept_any(const lii_os_listener *listener)
+{
+    return prepare_socket(accept_socket(listener->fd));
+}
+
 int lii_os_listen(lii_os_listener *listener, const char *path, const char *file)
 {
     struct stat owned;
     int result;
 
-    lii_os_streams_reserve();
-    if (stat(file, &owned) != 0 || socketpair(AF_UNIX, TYPE, 0, listener->interrupt) != 0)
+    if (stat(file, &owned) != 0 || open_interrupt(listener) != 0)
         return -errno;
-    fcntl(listener->interrupt[0], F_SETFD, FD_CLOEXEC);
-    fcntl(listener->interrupt[1], F_SETFD, FD_CLOEXEC);
     listener->owner = owned.st_uid;
     listener->fd = prepare_socket(socket(AF_UNIX, TYPE, 0));
     result = listener->fd < 0 ? listener->fd : bind_path(listener->fd, path);
@@ -189,7 +228,7 @@ int lii_os_listen(lii_os_listener *listener, const char *path, const char *file)
 
 int lii_os_accept(const lii_os_listener *listener)
 {
-    int fd = prepare_socket(accept_socket(listener->fd));
+    int fd = lii_os_accept_any(listener);
 
     if (fd < 0 || has_trusted_peer(fd, listener->owner))
         return fd;
@@ -275,6 +314,16 @@ int lii_os_accept(const lii_os_listener *listener)
 {
     (void)listener;
     return -ENOTSUP;
+}
+
+int lii_os_listen_on_loopback(lii_os_listener *listener)
+{
+    return lii_os_accept(listener);
+}
+
+int lii_os_accept_any(const lii_os_listener *listener)
+{
+    return lii_os_accept(listener);
 }
 
 void lii_os_listener_interrupt(const lii_os_listener *listener)
