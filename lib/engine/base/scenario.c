@@ -137,6 +137,9 @@ void lii_scenario_write(const li_explorer *x, const lii_scenario *scenario, char
         snprintf(token + len, LII_SCENARIO_TOKEN_SIZE - len, "%s%lu%c-%04x", c->is_extra ? "x" : "",
                  (unsigned long)c->point, fault_names[find_fault_row(c->fault)].letter, (unsigned)c->hash);
     }
+    if (x->start_ms > 0)
+        snprintf(token + strlen(token), LII_SCENARIO_TOKEN_SIZE - strlen(token), LII_TOKEN_START "%llu",
+                 (unsigned long long)(x->start_ms / 1000));
 }
 
 static int skip_token_prefix(const char **text, const char *prefix)
@@ -173,6 +176,20 @@ static int is_before_its_predecessor(const lii_injection *choice)
     return choice->is_extra == choice[-1].is_extra && choice->point <= choice[-1].point;
 }
 
+/* Returns 0 if the text is not the end of a token. */
+static int read_token_end(const char *text, uint64_t *start_ms)
+{
+    static const li_clock_virtual_options defaults = LI_CLOCK_VIRTUAL_OPTIONS_INIT;
+    size_t n_digits;
+
+    *start_ms = defaults.wall_ms;
+    if (!skip_token_prefix(&text, LII_TOKEN_START))
+        return *text == '\0';
+    n_digits = strspn(text, "0123456789");
+    *start_ms = strtoull(text, NULL, 10) * 1000;
+    return n_digits <= 11 && text[n_digits] == '\0' && *start_ms > 0;
+}
+
 li_status lii_scenario_read(li_explorer *x, const char *token, li_error *err)
 {
     lii_scenario *scenario = &x->failing.scenario;
@@ -186,7 +203,7 @@ li_status lii_scenario_read(li_explorer *x, const char *token, li_error *err)
         rest = read_choice(rest, choice);
         if (!rest || (scenario->n > 1 && is_before_its_predecessor(choice)))
             break;
-        if (*rest == '\0')
+        if (read_token_end(rest, &x->token_start_ms))
             return LI_OK;
         if (*rest != '.')
             break;

@@ -6,6 +6,8 @@
 
 #include "base/error.h"
 #include "base/hash.h"
+#include "base/os.h"
+#include "base/private.h"
 #include "base/options.h"
 
 enum {
@@ -21,6 +23,11 @@ static const li_explore_options default_options = LI_EXPLORE_OPTIONS_INIT;
 li_status li_explore_options_init(li_explore_options *options, size_t size)
 {
     return lii_options_init(options, size, &default_options, sizeof default_options);
+}
+
+static void begin_replay(li_explorer *x)
+{
+    x->phase = x->is_warmed_up ? LII_SEARCH_CONTROL : LII_SEARCH_SHOWING;
 }
 
 static li_status read_options(li_explorer *x, const li_explore_options *o, li_error *err)
@@ -55,7 +62,7 @@ static li_status read_options(li_explorer *x, const li_explore_options *o, li_er
     x->has_token = 1;
     x->verdict = LI_EXPLORE_BUG;
     status = lii_scenario_read(x, o->token, err);
-    x->phase = x->is_warmed_up ? LII_SEARCH_CONTROL : LII_SEARCH_SHOWING;
+    begin_replay(x);
     return status;
 }
 
@@ -194,10 +201,26 @@ static void begin_search_again(li_explorer *x)
     lii_buf_clear(&x->first_points);
 }
 
-/* A run has met other points than the first. The search begins again once, because only the first run may fill caches. */
+uint64_t li_private_explorer_start_ms(li_explorer *x)
+{
+    uint64_t start_ms;
+
+    pthread_mutex_lock(&x->lock);
+    if (x->start_ms == 0)
+        x->start_ms = lii_os_wall_ms() / 1000 * 1000;
+    start_ms = x->start_ms;
+    pthread_mutex_unlock(&x->lock);
+    return start_ms;
+}
+
+/* A run has met other points than the first, or than its token has. A search begins again once, because only the first
+ * run may fill caches. So does a replay at the present, because schedules may fire at other points on its token's date. */
 static void end_strayed(li_explorer *x)
 {
-    if (x->has_token || x->phase == LII_SEARCH_SHOWING) {
+    if (x->has_token && x->start_ms > 0 && x->start_ms != x->token_start_ms) {
+        x->start_ms = x->token_start_ms;
+        begin_replay(x);
+    } else if (x->has_token || x->phase == LII_SEARCH_SHOWING) {
         conclude_search(x, LI_EXPLORE_UNSTABLE);
     } else if (x->is_warmed_up) {
         stop_trying(x, LI_EXPLORE_UNSTABLE);

@@ -16,7 +16,7 @@ enum {
     LII_SCENARIO_FAULTS_MAX = 3,
     LII_SENTENCE_SIZE = 512,
     LII_WRITERS_MAX = 256,
-    LII_SCENARIO_TOKEN_SIZE = 64,
+    LII_SCENARIO_TOKEN_SIZE = 80,
     LII_FINDING_PART_SIZE = 232,
     LII_CALL_LINE_SIZE = 201,
     LII_TEST_MESSAGE_SIZE = 512,
@@ -28,6 +28,9 @@ enum {
 /* At the start of a token, in this order. */
 #define LII_TOKEN_REAL_RANDOM "r." /* the handlers get real random values */
 #define LII_TOKEN_WARM_UP     "w." /* a run without faults comes first */
+
+/* At its end, before the Unix seconds at which the clock started. Without it, that was the default date of a virtual clock. */
+#define LII_TOKEN_START "@"
 
 /* A place at which a fault is possible. */
 typedef struct lii_point {
@@ -122,6 +125,8 @@ struct li_explorer {
     uint32_t max_scenarios;
     uint32_t flags;
     int has_token;
+    uint64_t token_start_ms;
+    uint64_t start_ms;     /* 0: the caller chooses the date */
     int is_warmed_up;      /* the first run was different, perhaps because it filled a cache, and does not count */
     int is_random_real;    /* the test has failed without faults when random values were repeated */
     int has_engine;        /* one has been attached */
