@@ -8,6 +8,9 @@
 //
 // Handlers run only while the test is inside Invoke, Advance, Settle or an HTTP request to the engine. A mistake in the setup, such as an
 // unknown name, ends the test with t.Fatal.
+//
+// A process that imports this package has no AWS key, profile or role of the developer's. Its SDK calls reach the engine, or the emulator
+// in AWS_ENDPOINT_URL, or fail. LAMBDAINVOKE_USE_AWS=1 turns that off.
 package lambdainvoke
 
 import (
@@ -15,6 +18,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -32,10 +36,11 @@ type Config struct {
 	MaxRuns int
 	// Fallback gets the HTTP requests that are neither for the engine nor for the emulator of UseEmulator. Without it, they fail.
 	Fallback http.RoundTripper
-	// Listen is for handlers that create their own clients with config.LoadDefaultConfig. The engine then also listens on a loopback port,
-	// and handlers get its address in AWS_ENDPOINT_URL, which the SDK has read since November 2023. A client that is created earlier, as in
-	// init, needs the package lambdainvoke/isolate instead.
+	// Listen gives the engine a loopback port of its own, and its handlers that address in AWS_ENDPOINT_URL. It is for a process that has
+	// another AWS_ENDPOINT_URL, or LAMBDAINVOKE_USE_AWS=1.
 	Listen bool
+	// Start is the date at which the virtual clock starts (default: the environment variable LAMBDAINVOKE_START, or else the present).
+	Start time.Time
 }
 
 // An Engine is Lambda, SQS, SNS, EventBridge, Kinesis and API Gateway for one test. It is safe for concurrent use.
@@ -92,18 +97,35 @@ func NewWithConfig(t testing.TB, config Config) *Engine {
 	}
 	t.Cleanup(e.close)
 	_, e.isExplored = t.(*scenario)
+	e.configure(e.chooseStart)
 	e.configure(e.open)
-	warnOfIdentity()
-	warnOfOldSDK()
-	if err := isolated.add(e); err != nil {
-		t.Fatalf("lambdainvoke: %v", err)
-	}
+	sharedEndpoint.add(e)
 	return e
+}
+
+// chooseStart prefers the present, because handlers read the real clock. The caller holds the lock.
+func (e *Engine) chooseStart() (err error) {
+	text := os.Getenv("LAMBDAINVOKE_START")
+	switch {
+	case !e.config.Start.IsZero():
+	case text != "" && text != "now":
+		if e.config.Start, err = time.Parse(time.RFC3339, text); err != nil {
+			return fmt.Errorf("LAMBDAINVOKE_START must be now or a date such as 2026-06-01T12:00:00Z, but is %q", text)
+		}
+	case e.isExplored:
+		e.config.Start = e.t.(*scenario).search.start()
+	default:
+		e.config.Start = time.Now().Truncate(time.Second)
+	}
+	if e.config.Start.Unix() < 0 {
+		return fmt.Errorf("the clock must start in 1970 or later, but the start is %s", e.config.Start.Format(time.RFC3339))
+	}
+	return nil
 }
 
 // open creates the library's engine. The caller holds the lock.
 func (e *Engine) open() error {
-	if err := e.native.open(e.config.Region, e.config.Account, e.hear); err != nil {
+	if err := e.native.open(e.config.Region, e.config.Account, e.config.Start, e.hear); err != nil {
 		return err
 	}
 	if s, ok := e.t.(*scenario); ok {
@@ -125,7 +147,7 @@ func (e *Engine) close() {
 		}
 		e.changed.Wait()
 	}
-	e.findings.print()
+	e.findings.print(e.t)
 	e.printPermissions()
 	if e.fatal != nil && !e.t.Failed() && !e.t.Skipped() {
 		e.t.Errorf("lambdainvoke: %v", e.fatal)
@@ -276,7 +298,7 @@ func describeRuns(runs []*Run) (text string) {
 	return text
 }
 
-// Now returns the virtual time, which starts at 2026-01-01T00:00:00Z. time.Now does not follow it.
+// Now returns the virtual time, which starts at the present, or at Config.Start. time.Now does not follow it.
 func (e *Engine) Now() (now time.Time) {
 	e.t.Helper()
 	e.do(func() error {
@@ -292,9 +314,11 @@ func (e *Engine) Runs() []Run {
 }
 
 // Losses describes the work that was lost, such as an event that has failed for good and has no destination. It has the first 1,000 losses.
+// The losses that a test has not read in this way are printed when it ends.
 func (e *Engine) Losses() []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.findings.forgetLosses()
 	return slices.Clone(e.losses)
 }
 

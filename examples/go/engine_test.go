@@ -65,10 +65,10 @@ func (f *fakeTest) SkipNow()                  { f.with(func() { f.skipped = true
 // stopped runs a test that must not reach its end.
 func stopped(t *testing.T, test func(testing.TB, *lambdainvoke.Engine)) *fakeTest {
 	t.Helper()
-	fake, reachedEnd := &fakeTest{}, make(chan bool, 1)
+	fake, reachedEnd := &fakeTest{TB: t}, make(chan bool, 1)
 	go func() {
 		defer close(reachedEnd)
-		test(fake, lambdainvoke.NewWithConfig(fake, lambdainvoke.Config{MaxRuns: 20}))
+		test(fake, lambdainvoke.NewWithConfig(fake, lambdainvoke.Config{MaxRuns: 20, Start: newYear}))
 		reachedEnd <- true
 	}()
 	equal(t, <-reachedEnd, false)
@@ -337,7 +337,7 @@ func TestConcurrentInvocations(t *testing.T) {
 func TestAHandlerDoesNotSeeTheProfilesOfTheDeveloper(t *testing.T) {
 	names := []string{"AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"}
 	for _, name := range names {
-		t.Setenv(name, "mine")
+		t.Setenv(name, "AKIAINVENTEDINVENTED")
 	}
 	var seen []string
 	config := patient

@@ -13,8 +13,10 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
+	"testing"
 )
 
 // Permissions says what happens if a template's roles and policies do not allow something.
@@ -109,21 +111,34 @@ func (e *Engine) refuse(text string) {
 	e.findings.addOnce(finding{Kind: refusalKind, Key: text, Text: text})
 }
 
-// print shows each finding once for the process, even if the test passes.
-func (f *findings) print() {
+// forgetLosses keeps the losses so far from being printed, but not a later one like them.
+func (f *findings) forgetLosses() {
+	f.all = slices.DeleteFunc(f.all, func(one finding) bool {
+		if one.Kind == lossKind {
+			delete(f.ownKeys, one.Key)
+		}
+		return one.Kind == lossKind
+	})
+}
+
+// print shows each loss once for its test, and each other finding once for the process, even if the test passes.
+func (f *findings) print(t testing.TB) {
 	for _, prefix := range []string{findingPrefix, uncertainPrefix, lossPrefix, refusalPrefix} {
-		f.printSection(prefix)
+		section := slices.DeleteFunc(slices.Clone(f.all), func(one finding) bool { return one.prefix() != prefix })
+		if prefix == lossPrefix && len(section) > 0 {
+			printOnce(prefix, t.Name()+": ", section)
+		} else {
+			printOnce(prefix, "", section)
+		}
 	}
 }
 
-func (f *findings) printSection(prefix string) {
+// printOnce puts label before each finding, and leaves out those that have been printed with that label.
+func printOnce(prefix, label string, section []finding) {
 	var texts []string
-	for _, one := range f.all {
-		if one.prefix() != prefix {
-			continue
-		}
-		if _, isPrinted := printedFindings.LoadOrStore(one.Key, true); !isPrinted {
-			texts = append(texts, strings.TrimSuffix("  "+one.Text+"\n  "+one.Advice, "\n  "))
+	for _, one := range section {
+		if _, isPrinted := printedFindings.LoadOrStore(label+one.Key, true); !isPrinted {
+			texts = append(texts, strings.TrimSuffix("  "+label+one.Text+"\n  "+one.Advice, "\n  "))
 		}
 	}
 	if len(texts) > 0 {

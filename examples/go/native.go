@@ -32,8 +32,6 @@ void li_private_test_listen(li_engine *engine, li_private_hear hear, void *user)
 void li_private_test_find_expired(li_engine *engine);
 typedef void (*li_private_waiting)(void *user, const char *function, const char *what, int32_t is_pending);
 void li_private_test_each_waiting(li_engine *engine, li_private_waiting each, void *user);
-const char *li_private_find_identity(void);
-const char *li_private_secret_variable(size_t index);
 */
 import "C"
 
@@ -118,7 +116,7 @@ type news struct {
 	isLoss, isInjected bool // Explore has injected a fault before it
 }
 
-func (n *native) open(region, account string, hear func(news)) error {
+func (n *native) open(region, account string, start time.Time, hear func(news)) error {
 	var clockOptions C.li_clock_virtual_options
 	var options C.li_engine_options
 	var apiOptions C.li_api_options
@@ -129,6 +127,7 @@ func (n *native) open(region, account string, hear func(news)) error {
 	detail := newError()
 
 	C.li_clock_virtual_options_init(&clockOptions, C.sizeof_li_clock_virtual_options)
+	clockOptions.wall_ms = C.uint64_t(start.UnixMilli())
 	clockOptions.watchdog_ms = 0 // Engine.wait decides when time may pass
 	status := C.li_clock_virtual_new(nil, &clockOptions, &clock)
 	C.li_engine_options_init(&options, C.sizeof_li_engine_options)
@@ -171,20 +170,6 @@ func findCDKIdentity(path string) (region, account string) {
 	C.li_project_read(s.text(path), &options, &project, nil)
 	defer C.li_project_free(project)
 	return C.GoString(C.li_project_get_cdk_region(project)), C.GoString(C.li_project_get_cdk_account(project))
-}
-
-// findIdentity returns where an SDK would find the developer's credentials, or "".
-func findIdentity() string { return C.GoString(C.li_private_find_identity()) }
-
-// listSecretVariables returns the environment variables that give access to AWS without a key.
-func listSecretVariables() (names []string) {
-	for {
-		name := C.li_private_secret_variable(C.size_t(len(names)))
-		if name == nil {
-			return names
-		}
-		names = append(names, C.GoString(name))
-	}
 }
 
 // close uses li_engine_discard, because a test may end while invocations are unfinished. That work is not reported as lost.

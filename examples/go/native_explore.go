@@ -9,6 +9,7 @@ extern li_status goWrite(void *user, char *data, size_t len);
 
 // These are private exports of the library, which lib/base/private.h describes.
 void li_private_explorer_message(li_explorer *explorer, const char *message);
+uint64_t li_private_explorer_start_ms(li_explorer *explorer);
 uint32_t li_private_explore_http(li_invocation *invocation, const char *method, const char *host, const char *where, uint32_t possible);
 li_status li_private_explore_sdk(li_engine *engine, li_invocation *invocation, const char *message, const li_writer *reply);
 */
@@ -86,6 +87,11 @@ func (s *search) free() { C.li_explorer_free(s.handle) }
 func (s *search) next() (hasNext, isShown bool) {
 	what := C.li_explorer_next(s.handle)
 	return what != C.LI_EXPLORE_OVER, what == C.LI_EXPLORE_SHOW
+}
+
+// start returns the date for the current scenario's clock.
+func (s *search) start() time.Time {
+	return time.UnixMilli(int64(C.li_private_explorer_start_ms(s.handle)))
 }
 
 func (s *search) attach(n *native) error {

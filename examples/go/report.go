@@ -133,6 +133,7 @@ func (e *Engine) report() string {
 		notes = append(notes, app.Warnings...)
 	}
 	headline := fmt.Sprintf("lambdainvoke: %s until %s", count(len(e.runs), "run"), e.native.now().Format(time.DateTime))
+	notes = append(notes, "The clock started at "+e.config.Start.UTC().Format(time.RFC3339Nano)+". Config.Start or LAMBDAINVOKE_START sets that date.")
 	return strings.Join(slices.Concat(
 		[]string{headline},
 		e.describeFailures(),

@@ -1,6 +1,6 @@
 package lambdainvoke_test
 
-// What a test prints about lost work, refused calls and the developer's identity. All keys are invented, and no request leaves the process.
+// What a test prints about lost work, refused calls and its date. No request leaves the process.
 
 import (
 	"errors"
@@ -10,11 +10,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-lambda-go/events"
 
 	"lambdainvoke"
 )
+
+var newYear = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // outputOfChild runs a function in a process that has only these variables, because each text is printed once for the process.
 func outputOfChild(t *testing.T, child func(), variables ...string) string {
@@ -45,7 +48,7 @@ func TestPassingTestsPrintALossAndARefusedCallOnce(t *testing.T) {
 			engine.Settle()
 		}
 	})
-	for _, part := range []string{"Work was lost:\n  mail ", "A call was refused:\n", "does not serve ssm", "does not implement events CreateArchive"} {
+	for _, part := range []string{"Work was lost:\n  " + t.Name() + ": mail ", "A call was refused:\n", "does not serve ssm", "does not implement events CreateArchive"} {
 		equal(t, []any{output, strings.Count(output, part)}, []any{output, 1})
 	}
 }
@@ -67,7 +70,7 @@ func TestALossAfterAnInjectedFaultIsListedButNotPrinted(t *testing.T) {
 
 func TestTheReportHasARunThatRespondsWithAFailure(t *testing.T) {
 	fake := &fakeTest{TB: t, failed: true}
-	_, err := lambdainvoke.New(fake).FunctionWithConfig("api", func() (events.APIGatewayProxyResponse, error) {
+	_, err := lambdainvoke.NewWithConfig(fake, lambdainvoke.Config{Start: newYear}).FunctionWithConfig("api", func() (events.APIGatewayProxyResponse, error) {
 		return events.APIGatewayProxyResponse{StatusCode: 500, Body: "no table"}, nil
 	}, patient).Invoke(nil)
 	must(t, err)
@@ -86,7 +89,7 @@ Resources:
     Properties: {FunctionName: mail-prod, Runtime: provided.al2023, CodeUri: ., Handler: bootstrap, DeadLetterQueue: {Type: SQS, TargetArn: !GetAtt Dead.Arn}}
 `), 0o600))
 	fake := &fakeTest{TB: t, failed: true}
-	engine := lambdainvoke.New(fake)
+	engine := lambdainvoke.NewWithConfig(fake, lambdainvoke.Config{Start: newYear})
 	engine.Load(path, lambdainvoke.Handlers{"Mail": func() error { return errors.New("no mail server") }}).Function("Mail").Send(nil)
 	engine.Settle()
 	fake.end()
@@ -100,33 +103,42 @@ func TestAnEngineThatCannotOpenEndsItsTest(t *testing.T) {
 	})
 }
 
-func TestARealIdentityIsWarnedOfOnce(t *testing.T) {
-	const key = "AWS_ACCESS_KEY_ID=AKIAINVENTEDINVENTED"
-	homeWith := func(name, text string) string {
-		home := t.TempDir()
-		must(t, os.Mkdir(filepath.Join(home, ".aws"), 0o700))
-		must(t, os.WriteFile(filepath.Join(home, ".aws", name), []byte("[default]\n"+text), 0o600))
-		return "HOME=" + home
+func TestEachTestHearsOfItsOwnLoss(t *testing.T) {
+	output := outputOfChild(t, func() {
+		for name, steps := range map[string]string{"first": "lose", "second": "lose", "expects": "lose read", "again": "lose read lose"} {
+			t.Run(name, func(t *testing.T) {
+				engine := lambdainvoke.New(t)
+				mail := engine.FunctionWithConfig("mail", func() error { return errors.New("no mail server") }, patient)
+				for _, step := range strings.Fields(steps) {
+					if step == "read" {
+						equal(t, len(engine.Losses()), 1)
+						continue
+					}
+					mail.Send(nil)
+					engine.Settle()
+				}
+			})
+		}
+	})
+	for name, n := range map[string]int{"first": 1, "second": 1, "expects": 0, "again": 1} {
+		equal(t, []any{output, name, strings.Count(output, t.Name()+"/"+name+": mail ")}, []any{output, name, n})
 	}
-	for name, c := range map[string]struct {
-		variables []string
-		nWarnings int
-	}{
-		"none":        {nil, 0},
-		"key":         {[]string{key}, 1},
-		"placeholder": {[]string{"AWS_ACCESS_KEY_ID=test"}, 0},
-		"off":         {[]string{key, "LAMBDAINVOKE_IDENTITY_WARNING=off"}, 0},
-		"credentials": {[]string{homeWith("credentials", "aws_access_key_id = invented")}, 1},
-		"program":     {[]string{homeWith("config", "credential_process = false")}, 1},
-		"region":      {[]string{homeWith("config", "region = eu-west-1")}, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			output := outputOfChild(t, func() {
-				t.Setenv("AWS_ACCESS_KEY_ID", "testing") // too late for a client from init
-				lambdainvoke.New(t)
-				lambdainvoke.New(t)
-			}, c.variables...)
-			equal(t, []any{output, strings.Count(output, "has your AWS identity")}, []any{output, c.nWarnings})
-		})
-	}
+}
+
+func TestTheClockStartsAtThePresentUnlessItIsFixed(t *testing.T) {
+	before := time.Now().Truncate(time.Second)
+	now := lambdainvoke.New(t).Now()
+	equal(t, !now.Before(before) && !now.After(time.Now()), true)
+
+	t.Setenv("LAMBDAINVOKE_START", "2030-02-03T04:05:06+01:00")
+	fake := &fakeTest{TB: t, failed: true}
+	lambdainvoke.New(fake)
+	fake.end()
+	contains(t, fake.log, "The clock started at 2030-02-03T03:05:06Z")
+	equal(t, lambdainvoke.NewWithConfig(t, lambdainvoke.Config{Start: newYear}).Now().Equal(newYear), true)
+
+	contains(t, stopped(t, func(fake testing.TB, _ *lambdainvoke.Engine) {
+		t.Setenv("LAMBDAINVOKE_START", "tomorrow")
+		lambdainvoke.New(fake)
+	}).log, `LAMBDAINVOKE_START must be now or a date such as 2026-06-01T12:00:00Z, but is "tomorrow"`)
 }

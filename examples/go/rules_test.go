@@ -189,6 +189,7 @@ func (r rule) checkVariables(t *testing.T, function *lambdainvoke.Function) {
 }
 
 func TestTheRulesForVariables(t *testing.T) {
+	t.Setenv("LAMBDAINVOKE_START", "2026-01-01T00:00:00Z") // the name of a log stream has the date
 	t.Setenv("AWS_EXECUTION_ENV", "")
 	os.Unsetenv("AWS_EXECUTION_ENV")
 	eachRule(t, "variables", func(t *testing.T, r rule) {

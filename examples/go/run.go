@@ -20,6 +20,8 @@ import (
 	"github.com/aws/aws-lambda-go/lambda"
 	"github.com/aws/aws-lambda-go/lambda/messages"
 	"github.com/aws/aws-lambda-go/lambdacontext"
+
+	"lambdainvoke/internal/early"
 )
 
 // A Run is one call of a handler. Each retry is a run of its own.
@@ -202,34 +204,15 @@ func (e *Engine) finish(a *attempt, result []byte, failure *FunctionError, isLat
 	if failure != nil {
 		a.run.Err = failure
 		if strings.Contains(failure.Message, "failed to get shared config profile") {
-			e.t.Logf("lambdainvoke: %s does not see the profiles in ~/.aws, unless you give it the environment variables "+
-				"AWS_CONFIG_FILE and AWS_SHARED_CREDENTIALS_FILE", a.function.Name)
+			e.t.Logf("lambdainvoke: %s does not see the profiles in ~/.aws, as on AWS; to use your account, set LAMBDAINVOKE_USE_AWS=1", a.function.Name)
 		}
 	} else {
 		a.run.Result = result
 	}
 }
 
-// withoutProfiles hides ~/.aws from a handler, because a profile that its code names takes precedence over the placeholder key.
-var withoutProfiles = map[string]string{
-	"AWS_PROFILE":                 "",
-	"AWS_DEFAULT_PROFILE":         "",
-	"AWS_CONFIG_FILE":             os.DevNull,
-	"AWS_SHARED_CREDENTIALS_FILE": os.DevNull,
-	"AWS_EC2_METADATA_DISABLED":   "true",
-}
-
-// secretVariables are removed while a handler runs, unless its function has them.
-var secretVariables = listSecretVariables()
-
 func (e *Engine) environment(a *attempt) map[string]string {
-	env := map[string]string{
-		"AWS_ACCESS_KEY_ID":     "testing",
-		"AWS_SECRET_ACCESS_KEY": "testing",
-		"AWS_SESSION_TOKEN":     "testing",
-		"_X_AMZN_TRACE_ID":      a.trace,
-	}
-	maps.Copy(env, withoutProfiles)
+	env := map[string]string{"_X_AMZN_TRACE_ID": a.trace}
 	if e.endpoint != "" {
 		env["AWS_ENDPOINT_URL"] = e.endpoint
 	}
@@ -253,18 +236,15 @@ type processState struct {
 func (p *processState) become(a *attempt) {
 	p.restore()
 	p.engine.Store(a.function.engine)
-	for _, name := range secretVariables {
-		if old, isSet := os.LookupEnv(name); isSet {
-			p.undo = append(p.undo, func() { os.Setenv(name, old) })
-			os.Unsetenv(name)
+	for name, value := range early.Replacements() { // the test may have loaded an identity meanwhile, as from .env
+		if os.Getenv(name) == value {
+			continue
 		}
+		p.keepVariable(name)
+		early.SetVariable(name, value)
 	}
 	for name, value := range a.env {
-		if old, isSet := os.LookupEnv(name); isSet {
-			p.undo = append(p.undo, func() { os.Setenv(name, old) })
-		} else {
-			p.undo = append(p.undo, func() { os.Unsetenv(name) })
-		}
+		p.keepVariable(name)
 		os.Setenv(name, value)
 	}
 	assign(p, &lambdacontext.FunctionName, a.function.Name)
@@ -272,6 +252,15 @@ func (p *processState) become(a *attempt) {
 	assign(p, &lambdacontext.MemoryLimitInMB, a.memoryMB)
 	assign(p, &lambdacontext.LogGroupName, a.env["AWS_LAMBDA_LOG_GROUP_NAME"])
 	assign(p, &lambdacontext.LogStreamName, a.env["AWS_LAMBDA_LOG_STREAM_NAME"])
+}
+
+// keepVariable lets restore undo the next change of a variable.
+func (p *processState) keepVariable(name string) {
+	if old, isSet := os.LookupEnv(name); isSet {
+		p.undo = append(p.undo, func() { os.Setenv(name, old) })
+	} else {
+		p.undo = append(p.undo, func() { os.Unsetenv(name) })
+	}
 }
 
 func assign[T any](p *processState, variable *T, value T) {

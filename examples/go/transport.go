@@ -128,7 +128,7 @@ func respondWithError(w http.ResponseWriter, message string) {
 // uses the network sends it back, and would do so until the process has no file descriptors left.
 const forwardedHeader = "X-Lambdainvoke-Forwarded-By"
 
-// serve handles a request that came to the port of Config.Listen, or to that of the package isolate.
+// serve handles a request that came to the port of Config.Listen, or to that of endpoint.go.
 func (e *Engine) serve(w http.ResponseWriter, request *http.Request) {
 	request = request.Clone(request.Context())
 	request.RequestURI, request.URL.Scheme, request.URL.Host = "", "http", request.Host

@@ -12,8 +12,16 @@ var (
 	Variables = strings.Join(os.Environ(), "\n")
 	endpoint  = os.Getenv("AWS_ENDPOINT_URL")
 	// AtStart is the response to a request during the initialization.
-	AtStart = Call("ListQueues", "{}")
+	AtStart = callAtStart()
 )
+
+// callAtStart keeps the refusal out of the output of the children that tests start.
+func callAtStart() string {
+	if os.Getenv("IS_CHILD") != "" {
+		return ""
+	}
+	return Call("ListQueues", "{}")
+}
 
 // Call sends a request to SQS.
 func Call(operation, input string) string {
