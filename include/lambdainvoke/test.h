@@ -6,6 +6,9 @@
  * While a handler or its init runs, the process has the function's environment variables. This uses setenv, so only one
  * thread of a process may run tests at a time, and no other thread may read the environment meanwhile.
  *
+ * From its first test on, a process has no AWS key, profile or role of yours, and its AWS SDKs get an endpoint that
+ * refuses their calls, unless you have named an emulator. LAMBDAINVOKE_USE_AWS=1 turns that off (aws-identity.md).
+ *
  * The functions below fail with LI_E_MISUSE for an engine that is not a test. Those that run handlers fail with
  * LI_E_STATE if a template's function was invoked and has no handler, and with LI_E_FULL after too many runs. */
 #ifndef LAMBDAINVOKE_TEST_H
@@ -20,23 +23,27 @@ extern "C" {
 #endif
 
 /* Create a test, with the triggers of all services, durable functions and the hashes of SQS events. It stores the
- * events that fail for good, for li_event_each_failed.
+ * events that fail for good, for li_event_each_failed. Its clock starts at the present, or at the date in the
+ * environment variable LAMBDAINVOKE_START, such as 2026-06-01T12:00:00Z.
  *   test     receives the engine, for li_test_free; NULL after an error
  *   options  as for li_engine_new; may be NULL. A clock must be virtual
- * Errors: those of li_engine_new. */
+ * Errors: LI_E_INVALID LAMBDAINVOKE_START has no date; those of li_engine_new. */
 LI_API li_status li_test_new(li_engine **test, const li_engine_options *options, li_error *err);
+
+/* Start a test's clock at a fixed date. Call it first. This also works in the body of li_test_explore.
+ * Errors: LI_E_STATE the test has a function, a queue, a stream or your own clock, or time has passed; LI_E_INVALID. */
+LI_API li_status li_test_start_at(li_engine *test, uint64_t unix_ms, li_error *err);
 
 /* The flags of li_test_use. They share no bit with those of li_test_options. */
 enum {
     /* the settings of li_jobs_open. As in a job queue, getenv then does not give a function's variables */
     LI_TEST_JOB_DEFAULTS = 256,
-    /* until the test is freed, the process's environment has a placeholder AWS key, and no profile or role */
+    /* no effect, because each test hides it */
     LI_TEST_HIDE_AWS_IDENTITY = 512
 };
 
 /* Turn on options for the rest of a test. This also works in the body of li_test_explore.
- * Errors: LI_E_STATE the job defaults come after the first function, or the identity is hidden after the first run;
- *         LI_E_NOTSUP unknown flags. */
+ * Errors: LI_E_STATE the job defaults come after the first function; LI_E_NOTSUP unknown flags. */
 LI_API li_status li_test_use(li_engine *test, uint32_t flags, li_error *err);
 
 /* Free a test, and discard its unfinished work. This also works after an assertion has left a handler by longjmp. NULL
@@ -104,7 +111,7 @@ LI_API const char *li_test_get_logs(li_engine *test, const char *function, li_er
 LI_API const char *li_test_get_warnings(li_engine *test);
 
 /* Describe what has happened: the timeline with events, logs and errors, the queues that have messages, pending
- * work, failed events, and the warnings.
+ * work, failed events, the warnings, and the date of the start where that may matter.
  * A long timeline is shortened to its beginning, its end and its first errors.
  * Returns: text that is valid until the next call of this function; never NULL. */
 LI_API const char *li_test_report(li_engine *test);

@@ -172,10 +172,17 @@ class test : public engine
         return *this;
     }
 
-    /* Gives the process a placeholder AWS key, and no profile or role, until the test ends. Call it first. */
-    test &hide_aws_identity()
+    /* Starts the clock at a fixed date instead of the present. Call it before you load or add anything. */
+    test &start_at(std::chrono::system_clock::time_point date)
     {
-        internal::checked(li_test_use, get(), LI_TEST_HIDE_AWS_IDENTITY);
+        const auto since_epoch = std::chrono::duration_cast<std::chrono::milliseconds>(date.time_since_epoch());
+        internal::checked(li_test_start_at, get(), static_cast<uint64_t>(since_epoch.count()));
+        return *this;
+    }
+
+    /* Has no effect, because each test hides it. */
+    test &hide_aws_identity() noexcept
+    {
         return *this;
     }
 

@@ -49,7 +49,7 @@ typedef struct explored_test {
 static li_status run_scenario(explored_test *x, li_error *err)
 {
     li_engine *test;
-    li_status status = li_test_new(&test, NULL, err);
+    li_status status = lii_kit_new_test(&test, NULL, x->explorer, err);
     lii_kit *kit;
     int has_passed;
 
@@ -60,6 +60,7 @@ static li_status run_scenario(explored_test *x, li_error *err)
         return status;
     }
     kit = lii_kit_of(test, NULL);
+    kit->is_explored = 1;
     kit->is_quiet = x->has_run;
     x->has_run = 1;
     has_passed = x->body(test, x->user) > 0 && kit->failure.status == LI_OK;
@@ -90,9 +91,11 @@ li_status li_test_explore(li_test_body body, void *user, const li_explore_option
     while (status == LI_OK && li_explorer_next(x.explorer) != LI_EXPLORE_OVER)
         status = run_scenario(&x, &err);
     if (status == LI_OK)
-        status = lii_buf_add_byte(&x.timeline, '\0');
-    if (status == LI_OK)
         status = li_explorer_report(x.explorer, &result);
+    if (status == LI_OK && result.token[0])
+        lii_buf_addf(&x.timeline, "To run only this scenario, set li_explore_options.token to %s\n", result.token);
+    if (status == LI_OK)
+        status = lii_buf_add_byte(&x.timeline, '\0');
     if (status != LI_OK) {
         snprintf(report, size, "%s", err.text[0] ? err.text : li_strerror(status));
     } else if (result.verdict == LI_EXPLORE_PASSES) {

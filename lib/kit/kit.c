@@ -78,8 +78,6 @@ static int kit_enter(lii_harness *harness, li_invocation *invocation, int is_ini
         run.deadline_ns = lii_os_now_ns() + li_invocation_remaining_ms(invocation) * LI_MS_NS;
     if (!run.variables || lii_buf_add(&kit->running, &run, sizeof run) != LI_OK)
         return 0;
-    if (!kit->has_run && harness->has_template && !(kit->flags & LI_TEST_HIDE_AWS_IDENTITY))
-        lii_kit_warn_of_identity(kit);
     kit->has_run = 1;
     if (!is_init)
         lii_names_count(kit->engine, LII_COUNT_RUNS, run.function, 1);
@@ -189,8 +187,6 @@ static void kit_free(lii_kit *kit)
     li_engine_discard(engine);
     if (kit->project)
         kit->project->free(kit->project);
-    if (kit->flags & LI_TEST_HIDE_AWS_IDENTITY)
-        lii_kit_restore_identity();
     li_clock_free(kit->own_clock);
     li_private_settling_free(kit->settling);
     lii_kit_calls_free(kit);
@@ -204,13 +200,15 @@ static void kit_free(lii_kit *kit)
 }
 
 /* The options then refer to the kit. NULL: out of memory. */
-static lii_kit *kit_new(li_engine_options *options)
+static lii_kit *kit_new(li_engine_options *options, uint64_t start_ms)
 {
+    li_clock_virtual_options clock = LI_CLOCK_VIRTUAL_OPTIONS_INIT;
     lii_kit *kit = calloc(1, sizeof *kit);
 
     if (!kit)
         return NULL;
-    if (!options->clock && li_clock_virtual_new(NULL, NULL, &kit->own_clock) != LI_OK) {
+    clock.wall_ms = start_ms;
+    if (!options->clock && li_clock_virtual_new(NULL, &clock, &kit->own_clock) != LI_OK) {
         free(kit);
         return NULL;
     }
@@ -254,24 +252,27 @@ static li_status equip_engine(lii_kit *kit, li_error *err)
     return status == LI_OK ? li_durable_add(engine, err) : status;
 }
 
-li_status li_test_new(li_engine **test, const li_engine_options *given, li_error *err)
+li_status lii_kit_new_test(li_engine **test, const li_engine_options *given, li_explorer *explorer, li_error *err)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     li_engine *engine = NULL;
+    li_error unready = LI_ERROR_INIT;
+    uint64_t start_ms = 0;
     li_status status;
     lii_kit *kit;
 
-    if (!test)
-        return lii_is_null(err, "test");
     *test = NULL;
     status = lii_options_read(&options, sizeof options, given, "li_engine_options", err);
     if (status != LI_OK)
         return status;
-    kit = kit_new(&options);
+    if (lii_kit_isolate(&unready) == LI_OK)
+        lii_kit_choose_start(explorer, &start_ms, &unready);
+    kit = unready.status == LI_OK ? kit_new(&options, start_ms) : NULL;
     status = li_engine_new(&engine, &options, err); /* also without a kit, because it takes the backends */
     if (!kit) {
         li_engine_free(engine);
-        return lii_no_memory(err, "a test");
+        lii_error_copy(err, &unready);
+        return unready.status == LI_OK ? lii_no_memory(err, "a test") : unready.status;
     }
     kit->engine = engine;
     if (status == LI_OK)
@@ -283,21 +284,31 @@ li_status li_test_new(li_engine **test, const li_engine_options *given, li_error
     return status;
 }
 
+li_status li_test_new(li_engine **test, const li_engine_options *options, li_error *err)
+{
+    return test ? lii_kit_new_test(test, options, NULL, err) : lii_is_null(err, "test");
+}
+
 static void note_function(void *has_function, const li_function_info *info)
 {
     (void)info;
     *(int *)has_function = 1;
 }
 
-static li_status use_job_defaults(li_engine *test, li_error *err)
+int lii_kit_has_function(const lii_kit *kit)
 {
     int has_function = 0;
 
-    li_function_each(test, NULL, 0, 1, note_function, &has_function);
-    if (has_function)
+    li_function_each(kit->engine, NULL, 0, 1, note_function, &has_function);
+    return has_function;
+}
+
+static li_status use_job_defaults(const lii_kit *kit, li_error *err)
+{
+    if (lii_kit_has_function(kit))
         return lii_error(err, LI_E_STATE, LI_DETAIL_NONE, "flags",
                          "the test has a function already; ask for the job defaults before you add one");
-    lii_engine_set_job_defaults(test);
+    lii_engine_set_job_defaults(kit->engine);
     return LI_OK;
 }
 
@@ -312,13 +323,8 @@ li_status li_test_use(li_engine *test, uint32_t flags, li_error *err)
     if (flags & ~known_flags)
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_OPTIONS_UNKNOWN, "flags", "unknown flags: 0x%x", flags);
     flags &= ~kit->flags;
-    if ((flags & LI_TEST_HIDE_AWS_IDENTITY) && kit->has_run)
-        return lii_error(err, LI_E_STATE, LI_DETAIL_NONE, "flags",
-                         "a handler has run, and may have kept your AWS identity; hide it before the first run");
     if (flags & LI_TEST_JOB_DEFAULTS)
-        status = use_job_defaults(test, err);
-    if (status == LI_OK && (flags & LI_TEST_HIDE_AWS_IDENTITY))
-        status = lii_kit_hide_identity(err);
+        status = use_job_defaults(kit, err);
     if (status == LI_OK)
         kit->flags |= flags;
     return status;

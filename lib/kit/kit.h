@@ -3,7 +3,8 @@
  *   kit.c         creates and frees a test, watches its handlers, and advances its clock
  *   settling.c    decides when work has settled, and recognizes a loop; the Python package uses it too
  *   variables.c   gives the process a function's environment variables
- *   identity.c    hides the developer's AWS identity, or warns of it
+ *   isolation.c   hides the developer's AWS identity from the process, and refusal.c answers its SDKs
+ *   start.c       chooses the date at which the clock starts
  *   records.c     warns of lost work, and finds the records that are stuck
  *   waiting.c     lists the work that has not run yet, for the reports of all languages
  *   project.c     takes the description of a template from lib/template/bridge/test.c
@@ -77,27 +78,38 @@ typedef struct lii_kit {
     uint32_t flags; /* of li_test_use */
     int has_run;    /* any handler */
     int is_quiet;   /* an earlier scenario has shown the warnings */
+    int is_explored;
     lii_kit_call *calls;
     lii_buf text;
     lii_buf report;
 } lii_kit;
 
+/* li_test_new for a scenario of explorer, which may be NULL. */
+li_status lii_kit_new_test(li_engine **test, const li_engine_options *options, li_explorer *explorer, li_error *err);
 /* NULL: the engine is not a test, and err has LI_E_MISUSE. */
 lii_kit *lii_kit_of(li_engine *engine, li_error *err);
 /* Returns the failure that a handler's run has caused, or else status. */
 li_status lii_kit_finish(lii_kit *kit, li_status status, li_error *err);
+int lii_kit_has_function(const lii_kit *kit);
 /* Advances the clock until the flag is set. */
 li_status lii_kit_await(lii_kit *kit, const int *is_done, li_error *err);
 
 /* variables is a list as lii_invocation_variables returns it. NULL restores those of the test. */
 li_status lii_kit_set_variables(lii_kit *kit, const char *variables);
-/* Sets a variable, and adds its old value to a list. A NULL value removes it. */
-li_status lii_kit_displace_variable(lii_buf *displaced, const char *name, const char *value);
-void lii_kit_restore_variables(lii_buf *displaced);
-/* The process has no identity until each successful call of the first has had one of the second. */
-li_status lii_kit_hide_identity(li_error *err);
-void lii_kit_restore_identity(void);
-void lii_kit_warn_of_identity(const lii_kit *kit);
+enum { LII_KIT_VARIABLE_SIZE = 256 };
+/* Copies as much of a variable as fits. Returns 0 if it is empty or not set. */
+int lii_kit_read_variable(const char *name, char value[LII_KIT_VARIABLE_SIZE]);
+
+/* Errors: LI_E_NOMEM. */
+li_status lii_kit_isolate(li_error *err);
+/* Returns the port, which stays open until the process ends. If the system has none to give, it returns 0, to which no
+ * client can connect. */
+int lii_kit_open_refusal(void);
+/* explorer may be NULL. Errors: LI_E_INVALID LAMBDAINVOKE_START has no date. */
+li_status lii_kit_choose_start(li_explorer *explorer, uint64_t *start_ms, li_error *err);
+/* Whether the test has a trigger, a queue or a stream. Only their events have dates. */
+int lii_kit_has_sources(const lii_kit *kit);
+void lii_kit_write_start(const lii_kit *kit, lii_buf *out);
 
 /* Writes to the test's logger, or else to standard error. The report and li_test_get_warnings do not get the line, so it
  * may depend on the machine. */

@@ -206,6 +206,8 @@ const char *li_test_report(li_engine *test)
         lii_buf_addf(out, "Failed events:\n%.*s", (int)w.kit->failures.len, w.kit->failures.data);
     if (w.kit->warnings.len > 0)
         lii_buf_addf(out, "Warnings:\n%s", li_test_get_warnings(test));
+    if (w.kit->is_explored || w.kit->failures.len > 0 || lii_kit_has_sources(w.kit))
+        lii_kit_write_start(w.kit, out);
     return end_text(out, NULL) ? out->data : "Out of memory for the report.\n";
 }
 

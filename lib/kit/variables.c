@@ -1,5 +1,6 @@
 /* variables.c - gives the process the environment variables of a function while its handler runs, and then restores
  * those of the test. kit.c calls it. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/os.h"
@@ -11,7 +12,7 @@ typedef struct displaced_variable {
 } displaced_variable;
 
 /* A name may have been set twice, so the last change is undone first. */
-void lii_kit_restore_variables(lii_buf *displaced)
+static void restore_variables(lii_buf *displaced)
 {
     const displaced_variable *all = (const void *)displaced->data;
 
@@ -23,7 +24,7 @@ void lii_kit_restore_variables(lii_buf *displaced)
     lii_buf_clear(displaced);
 }
 
-li_status lii_kit_displace_variable(lii_buf *displaced, const char *name, const char *value)
+static li_status displace_variable(lii_buf *displaced, const char *name, const char *value)
 {
     displaced_variable old = { strdup(name), lii_os_variable(name) };
 
@@ -40,7 +41,7 @@ li_status lii_kit_set_variables(lii_kit *kit, const char *variables)
     const char *name = variables;
     li_status status = LI_OK;
 
-    lii_kit_restore_variables(&kit->displaced);
+    restore_variables(&kit->displaced);
     if (!variables)
         return LI_OK;
     if (kit->flags & LI_TEST_JOB_DEFAULTS) /* a job queue never changes the environment */
@@ -48,8 +49,17 @@ li_status lii_kit_set_variables(lii_kit *kit, const char *variables)
     while (status == LI_OK && name[0]) {
         const char *value = name + strlen(name) + 1;
 
-        status = lii_kit_displace_variable(&kit->displaced, name, value);
+        status = displace_variable(&kit->displaced, name, value);
         name = value + strlen(value) + 1;
     }
     return status;
+}
+
+int lii_kit_read_variable(const char *name, char value[LII_KIT_VARIABLE_SIZE])
+{
+    char *copy = lii_os_variable(name);
+
+    snprintf(value, LII_KIT_VARIABLE_SIZE, "%s", copy ? copy : "");
+    free(copy);
+    return value[0] != '\0';
 }

@@ -14,7 +14,7 @@ struct Shop : testing::Test {
     void wire(lambdainvoke::test &shop)
     {
         mails.clear();
-        shop.use_job_defaults().hide_aws_identity();
+        shop.use_job_defaults();
         wire_shop(shop, [this](std::string_view id, std::string_view text) {
             if (is_mail_down)
                 throw std::runtime_error("the mail server is down");

@@ -14,7 +14,6 @@ static const li_test_response *response;
 static void set_up(void)
 {
     OK(li_test_new(&app, NULL, &err));
-    OK(li_test_use(app, LI_TEST_HIDE_AWS_IDENTITY, &err));
 }
 
 static void tear_down(void)

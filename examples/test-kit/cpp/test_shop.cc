@@ -5,11 +5,6 @@
 
 struct Shop : testing::Test {
     lambdainvoke::test app;
-
-    void SetUp() override
-    {
-        app.hide_aws_identity();
-    }
 };
 
 TEST_F(Shop, DirectCall)

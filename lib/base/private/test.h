@@ -38,8 +38,6 @@ LI_API void li_private_test_find_expired(li_engine *engine);
 typedef void (*li_private_waiting)(void *user, const char *function, const char *what, int32_t is_pending);
 LI_API void li_private_test_each_waiting(li_engine *engine, li_private_waiting each, void *user);
 
-/* Where an SDK would find the developer's credentials, such as "~/.aws", or NULL. */
-LI_API const char *li_private_find_identity(void);
 /* The environment variables that give access to AWS without a key, and that handlers do not get. NULL follows the last. */
 LI_API const char *li_private_secret_variable(size_t index);
 

@@ -15,6 +15,12 @@ void lii_engine_set_harness(li_engine *engine, lii_harness *harness)
     lii_detour_set(engine, LII_DETOUR_OBSERVER, 1);
 }
 
+void lii_engine_restart_dates(li_engine *engine)
+{
+    engine->open_ns = li_clock_now_ns(engine->clock);
+    engine->open_ms = li_clock_wall_ms(engine->clock);
+}
+
 lii_harness *lii_engine_harness(const li_engine *engine)
 {
     return engine->harness;

@@ -19,6 +19,8 @@ typedef struct lii_harness {
 } lii_harness;
 void lii_engine_set_harness(li_engine *engine, lii_harness *harness); /* before anything runs */
 lii_harness *lii_engine_harness(const li_engine *engine);             /* NULL: the engine is not a test */
+/* Takes the date of a virtual clock again. The engine must have nothing yet that has a time. */
+void lii_engine_restart_dates(li_engine *engine);
 /* Adds a line to the timeline of a test, also in a package. Other engines ignore it. what is "", or LII_NOTE_FAILURE for a line that a shortened report keeps. */
 void lii_harness_note_as(li_engine *engine, const char *what, const char *format, ...) __attribute__((format(printf, 3, 4)));
 #define lii_harness_note(engine, ...) lii_harness_note_as(engine, "", __VA_ARGS__)

@@ -9,6 +9,9 @@
 #include <cassert>
 #include <ctime>
 #include <iostream>
+#include <regex>
+#include <sys/wait.h>
+#include <unistd.h>
 
 using namespace std::chrono_literals;
 using namespace lambdainvoke;
@@ -175,50 +178,113 @@ static void only_a_stuck_consumer_fails(const char *source, consume_options opti
     assert(n_offers == 3);
 }
 
-static void the_identity_is_hidden_or_warned_of()
+static std::string variable(const char *name)
 {
-    for (const char *key : { "AKIAIOSFODNN7EXAMPLE", "test", "AKIAINVENTEDINVENTED" }) {
-        setenv("AWS_ACCESS_KEY_ID", key, 1);
-        test open = logging_test();
-        open.load("template.yaml");
-        open.function("Ship", read_variable);
-        for (int i = 0; i < 2; i++)
-            assert(open.invoke("Ship", "\"AWS_ACCESS_KEY_ID\"") == key);
-        assert(string_view(key) == "AKIAINVENTEDINVENTED" ? was_logged_once("hide_aws_identity") : logged.empty());
-        assert(open.warnings().empty() && has(error_of([&] { open.hide_aws_identity(); }), "before the first run"));
-    }
-    test second = logging_test();
-    second.load("template.yaml");
-    second.function("Ship", read_variable);
-    assert(second.invoke("Ship", "\"AWS_ACCESS_KEY_ID\"") == "AKIAINVENTEDINVENTED" && logged.empty());
-    setenv("AWS_PROFILE", "production", 1);
-    test app = logging_test();
-    app.load("template.yaml");
-    app.hide_aws_identity().function("Ship", read_variable).env("AWS_CONFIG_FILE", "own");
-    assert(app.invoke("Ship", "\"AWS_ACCESS_KEY_ID\"") == "testing" && app.invoke("Ship", "\"AWS_PROFILE\"") == "null");
-    assert(app.invoke("Ship", "\"AWS_SHARED_CREDENTIALS_FILE\"") == "/dev/null");
-    assert(app.invoke("Ship", "\"AWS_CONFIG_FILE\"") == "own");
-    assert(logged.empty());
+    const char *value = std::getenv(name);
+    return value ? value : "null";
 }
 
-static void the_identity_is_hidden_until_the_last_test_ends()
+/* tests/packages/isolation has the cases with real SDKs. */
+static void each_test_hides_the_identity_for_good()
 {
-    setenv("AWS_ACCESS_KEY_ID", "test", 1);
-    setenv("AWS_BEARER_TOKEN_BEDROCK", "invented", 1);
-    std::optional<test> first(std::in_place), last(std::in_place);
-    std::string key;
-    first->hide_aws_identity();
-    last->hide_aws_identity();
-    first.reset();
-    last->function("f", [](string_view) {}).on_success([&](string_view) { key = std::getenv("AWS_ACCESS_KEY_ID"); });
-    last->send("f");
-    last->settle();
-    assert(key == "testing" && !std::getenv("AWS_BEARER_TOKEN_BEDROCK"));
-    last.reset();
-    const char *restored_key = std::getenv("AWS_ACCESS_KEY_ID");
-    assert(restored_key && restored_key == string_view("test"));
-    assert(std::getenv("AWS_BEARER_TOKEN_BEDROCK"));
-    unsetenv("AWS_BEARER_TOKEN_BEDROCK");
+    for (const char *key : { "AKIAIOSFODNN7EXAMPLE", "test", "AKIAINVENTEDINVENTED" }) {
+        const std::string expected = string_view(key) == "AKIAINVENTEDINVENTED" ? "testing" : key;
+        setenv("AWS_ACCESS_KEY_ID", key, 1);
+        setenv("AWS_PROFILE", "production", 1);
+        setenv("AWS_BEARER_TOKEN_BEDROCK", "invented", 1);
+        {
+            test app = logging_test();
+            app.hide_aws_identity().load("template.yaml");
+            app.function("Ship", read_variable).env("AWS_CONFIG_FILE", "own");
+            assert(app.invoke("Ship", "\"AWS_ACCESS_KEY_ID\"") == expected);
+            assert(app.invoke("Ship", "\"AWS_PROFILE\"") == "null");
+            assert(app.invoke("Ship", "\"AWS_SHARED_CREDENTIALS_FILE\"") == "/dev/null");
+            assert(app.invoke("Ship", "\"AWS_CONFIG_FILE\"") == "own");
+            assert(logged.empty());
+        }
+        assert(variable("AWS_ACCESS_KEY_ID") == expected && variable("AWS_CONFIG_FILE") == "/dev/null");
+        assert(variable("AWS_BEARER_TOKEN_BEDROCK") == "null");
+    }
+}
+
+static void a_forked_test_has_its_own_endpoint()
+{
+    const test parent;
+    const std::string endpoint = variable("AWS_ENDPOINT_URL");
+    const pid_t child = fork();
+    if (child == 0) {
+        const test own;
+        _exit(variable("AWS_ENDPOINT_URL") == endpoint);
+    }
+    int status = -1;
+    waitpid(child, &status, 0);
+    const test later;
+    assert(status == 0 && has(endpoint, "http://127.0.0.1:") && variable("AWS_ENDPOINT_URL") == endpoint);
+}
+
+static void the_clock_starts_at_the_present_unless_it_is_fixed()
+{
+    const auto before = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+    const auto now = test().now();
+    assert(now >= before && now <= std::chrono::system_clock::now());
+
+    test fixed;
+    const auto date = std::chrono::system_clock::from_time_t(1000000000);
+    fixed.start_at(date).function("tick", [](string_view) {}).on_schedule("at(2001-09-09T02:00:00)");
+    fixed.advance(1h);
+    assert(fixed.now() == date + 1h && fixed.runs("tick") == 1);
+    assert(has(fixed.report(), "The clock started at 2001-09-09T01:46:40Z"));
+    assert(has(error_of([&] { fixed.start_at(date); }), "the test has begun"));
+
+    setenv("LAMBDAINVOKE_START", "2001-09-09T02:46:40+01:00", 1);
+    assert(test().now() == date);
+    setenv("LAMBDAINVOKE_START", "tomorrow", 1);
+    assert(has(error_of([] { test(); }), "LAMBDAINVOKE_START must be now or a date"));
+    unsetenv("LAMBDAINVOKE_START");
+}
+
+static std::string token_in(const std::string &report)
+{
+    std::smatch found;
+    const bool has_token = std::regex_search(report, found, std::regex("[0-9]+[a-z]-[0-9a-f]{4}@[0-9]+"));
+    assert(has_token || has(report, "a token"));
+    return found.str();
+}
+
+static std::string replay(const std::function<bool(test &)> &body, const std::string &token)
+{
+    li_explore_options options = LI_EXPLORE_OPTIONS_INIT;
+    options.token = token.c_str();
+    return error_of([&] { test::explore(body, options); });
+}
+
+/* Each of the two tests has its bug only at one of the dates. */
+static void a_token_replays_at_the_present_or_else_at_its_date()
+{
+    const auto before = std::chrono::system_clock::now() - 1s;
+    const auto drops_stale_events = [&](test &app) {
+        app.function("pay", [](string_view) {});
+        if (app.now() >= before)
+            app.send("pay");
+        app.settle();
+        return app.runs("pay") == 1;
+    };
+    const std::string token = token_in(error_of([&] { test::explore(drops_stale_events); }));
+    const std::string undated = token.substr(0, token.find('@'));
+    assert(has(replay(drops_stale_events, undated + "@1000000000"), "fails in the replayed scenario"));
+
+    for (const auto &[date, end] : { std::pair("2001-09-09T01:47:00", "@1000000000"), { "2026-01-01T00:00:10", "" } }) {
+        const auto has_a_schedule = [&, date = date](test &app) {
+            app.function("pay", [](string_view) {}).on_schedule(std::string("at(") + date + ")");
+            app.function("other", [](string_view) {});
+            app.advance(1min);
+            app.invoke("other", "{}");
+            return app.runs("pay") == 1;
+        };
+        assert(has(replay(has_a_schedule, undated + end), "fails in the replayed scenario"));
+        assert(has(replay(has_a_schedule, undated + "@1500000000"), "does not fit"));
+    }
+    assert(has(replay(drops_stale_events, undated + "@"), "is not the token"));
 }
 
 static void lost_and_paused_events_are_shown()
@@ -402,8 +468,10 @@ try {
     a_test_has_the_job_defaults();
     lost_work_is_shown();
     an_expired_message_is_shown();
-    the_identity_is_hidden_or_warned_of();
-    the_identity_is_hidden_until_the_last_test_ends();
+    each_test_hides_the_identity_for_good();
+    a_forked_test_has_its_own_endpoint();
+    the_clock_starts_at_the_present_unless_it_is_fixed();
+    a_token_replays_at_the_present_or_else_at_its_date();
     lost_and_paused_events_are_shown();
     errors_of_a_queue_name_their_remedy();
     messages_of_a_job_queue_wait_at_a_concurrency_of_0();
@@ -420,7 +488,7 @@ try {
         only_a_stuck_consumer_fails(source, {});
         only_a_stuck_consumer_fails(source, consume_options().batch(10, 20s));
     }
-    std::cout << "job defaults, lost and stuck work, the AWS identity, and warnings\n";
+    std::cout << "job defaults, lost and stuck work, the AWS identity, dates, and warnings\n";
 } catch (const std::exception &failure) {
     std::cout << failure.what() << "\n";
     return 1;

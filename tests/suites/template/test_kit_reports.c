@@ -87,7 +87,6 @@ static void load(li_engine *app, const char *name)
     fputs(text, file);
     fclose(file);
     free(text);
-    MUST(li_test_use(app, LI_TEST_HIDE_AWS_IDENTITY, &why));
     MUST(li_test_load(app, path, NULL, &why));
     cJSON_ArrayForEach(resource, cJSON_GetObjectItem(template, "Resources")) {
         if (strstr(text_in(resource, "Type"), "Function"))
