@@ -127,6 +127,7 @@ tidy() # files …: a command each
         case $file in examples/python/*.c)       # cffi compiles it after Python.h, with the single header
             like=$sample more="-iquote include/lambdainvoke -isystem $("$VENV/bin/python" -c 'import sysconfig; print(sysconfig.get_path("include"))') -include Python.h -include lambdainvoke/api.h" ;;
         esac
+        case $file in tests/packages/isolation/*.cc) more="-isystem $VENV/aws-sdk-cpp/include" ;; esac
         case $file in lib/*) more="$more -include .ci/lint.h" ;; esac
         echo "sh .ci/lint.sh --tidy $file $more $(sed -n "s|^$like ||p" "$tmp/flags" | head -n 1 | sed 's/ -MMD -MP//')"
     done

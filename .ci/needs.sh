@@ -176,6 +176,7 @@ http_clients='aiohttp==3.13.3 aioresponses==0.7.9 httpx==0.29.0 requests-mock==1
 libraries='fastapi==0.169.1 httpx==0.29.0 jsonschema==4.26.0 marshmallow==4.4.0 opentelemetry-sdk==1.46.2 peewee==4.5.5 prometheus-client==0.27.0
 psycopg[binary]==3.3.11 psycopg2-binary==2.9.13 pydantic-settings==2.16.4 pynamodb==6.1.0 sqlmodel==0.0.53 structlog==26.1.0 tenacity==9.2.1' # that handlers use
 cpp_runtime=aws-lambda-ric@3.3.0 # AWS's package that contains the source of aws-lambda-cpp 0.2.8
+cpp_sdk=aws-sdk-cpp=1.11.833 # 150 MB
 debugpy=debugpy==1.8.23
 delve=delve=1.26.0
 code_server=code-server=4.114.0 # VS Code 1.114
@@ -369,7 +370,7 @@ go_packages()
     go_module_of "$GODIR" "$go_module/events@$go_version" "$go_module/cfn@$go_version"
     # shellcheck disable=SC2086  # a list
     go_module_of "$GODIR/sdk" $go_sdk
-    for module in examples/go examples/go/example; do     # downloads what go.sum pins, and changes no file
+    for module in examples/go examples/go/example tests/packages/isolation/go; do     # downloads what go.sum pins, and changes no file
         go -C $module mod tidy -diff >/dev/null 2>&1 || echo "left out: the Go modules of $module"
     done
 }
@@ -559,6 +560,7 @@ other_conda_programs()
     conda_program tofu tofu "$tofu"
     conda_program terraform-aws plugins "$terraform_provider"
     conda_program delve dlv "$delve"
+    conda_program aws-sdk-cpp include/aws/sqs "$cpp_sdk"
 }
 
 case ${1:-} in

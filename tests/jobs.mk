@@ -133,12 +133,12 @@ job/packages/install job/packages/deb: private LOCK = flock $(RESULTS)/install.l
 GUIDES := $(O)/guides
 page_of = $(or $(filter $(1).md %/$(1).md,$(PAGES)),man/guide/$(1).md)
 pages_with = $(addprefix job/,$(call page_jobs,,$(shell grep -lE $(1) $(PAGES))) $(FROZEN_GUIDE_JOBS))
-job/packages/node: export CAN_BUILD_NODE := $(CAN_BUILD_NODE)
-job/packages/go job/packages/service job/packages/test_kit: $(if $(SAN),,guide-prefix)
+job/packages/node job/packages/isolation: export CAN_BUILD_NODE := $(CAN_BUILD_NODE)
+job/packages/go job/packages/isolation job/packages/service job/packages/test_kit: $(if $(SAN),,guide-prefix)
 $(addprefix job/,$(GUIDE_JOBS)): job/guide/%: $(if $(SAN),,guide-prefix)
 	$(RUN) $(PYTHON) tests/guides/run.py $(call page_of,$(*:released-%=%)) $(if $(filter released-%,$*),released)
-$(call pages_with,'lambda_engine') job/packages/python job/packages/python_shop: $(if $(SAN),,$(GUIDES)/python)
-$(call pages_with,'lambdainvoke-.*\.tgz') job/packages/node: $(if $(SAN),,$(if $(CAN_BUILD_NODE),node))
+$(call pages_with,'lambda_engine') job/packages/isolation job/packages/python job/packages/python_shop: $(if $(SAN),,$(GUIDES)/python)
+$(call pages_with,'lambdainvoke-.*\.tgz') job/packages/isolation job/packages/node: $(if $(SAN),,$(if $(CAN_BUILD_NODE),node))
 
 .PHONY: guide-prefix
 guide-prefix: all
