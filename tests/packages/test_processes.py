@@ -249,7 +249,8 @@ def write(tmp_path_factory):
 @functools.cache
 def run_in_a_process(folder, case, name):
     program = f"import json, with_{case} as m; print(json.dumps([json.loads(json.dumps(m.handler(None, None))) for _ in range({N_CALLS})]))"
-    return json.loads(subprocess.check_output([sys.executable, "-c", program], cwd=folder, env={**os.environ, "NAME": name}))
+    env = {**os.environ, "NAME": name, "AWS_ENDPOINT_URL": ""}  # a child would otherwise get the package's endpoint
+    return json.loads(subprocess.check_output([sys.executable, "-c", program], cwd=folder, env=env))
 
 
 @pytest.mark.parametrize("is_imported", [True, False])
