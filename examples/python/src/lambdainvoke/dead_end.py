@@ -66,13 +66,20 @@ def _respond(connection: socket.socket) -> None:
             pass
 
 
+def _begin_response(connection: socket.socket) -> None:
+    try:
+        start_new_thread(_respond, (connection,))
+    except RuntimeError:  # Python 3.12 starts no thread while its atexit hooks run
+        _respond(connection)
+
+
 def _serve(listener: Any) -> None:
     """If it cannot go on, the port is closed, so that calls still fail at once."""
-    with closing(listener), suppress(OSError, RuntimeError):
+    with closing(listener), suppress(OSError):
         while True:
             with suppress(ConnectionError):
                 descriptor, _ = listener._accept()
-                start_new_thread(_respond, (_Socket(fileno=descriptor),))
+                _begin_response(_Socket(fileno=descriptor))
 
 
 def _listen() -> int:
