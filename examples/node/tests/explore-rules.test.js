@@ -421,10 +421,6 @@ test('an SDK that is bundled into a handler gets faults', async () => {
     outfile: join(folder, 'bundle.js')
   })
   const { handler } = require(join(folder, 'bundle.js'))
-  // The new client reads its configuration files as work of the test, for which the virtual clock does not wait.
-  const first = new Engine({ realTime: true })
-  await first.function('f', handler).invoke({ url: first.queue('out').url })
-  await first.close()
   const seen = await collect(
     (engine, _, out) => {
       engine.function('f', handler).send({ url: out.url })

@@ -1,11 +1,12 @@
 'use strict'
 
 // Drives the engine from Node's event loop. The virtual clock moves only while every running handler waits for it: after a handler has started or
-// was woken, it holds the clock until its promises have run and its real work is done.
+// was woken, it holds the clock until its promises have run and its real work is done. The real work of the rest of the process holds it too.
 
 const { LambdaError, refusing } = require('./errors.js')
 const {
   clock: { real },
+  processWork,
   scope: { outside, running }
 } = require('../process/outer.js')
 const { disconnectCrashed, isBlocked } = require('./stalls.js')
@@ -17,7 +18,6 @@ const MAX_STEPS_WITHOUT_RUN = 10000
 const MAX_STEPS_TO_CLOSE = 100000
 
 const nextTurn = () => new Promise(resolve => real.setImmediate(resolve))
-const pause = () => new Promise(resolve => real.setTimeout(resolve, 1))
 const closed = () => new LambdaError('LI_E_CLOSED', 'the engine is closed')
 
 class Driver {
@@ -270,7 +270,7 @@ class Driver {
           const ns = this.#untilDue()
           if (ns === Infinity)
             throw new LambdaError('LI_E_WOULD_BLOCK', 'the invocation would never finish: no timer is pending')
-          await this.#pass(ns)
+          await (this.#awaitProcess(ns) ?? this.#pass(ns))
         }
       })
         .catch(error => {
@@ -296,8 +296,11 @@ class Driver {
       const [before, ns] = [this.#nRuns, this.#untilDue()]
       if (ns === Infinity || steps > MAX_STEPS_WITHOUT_RUN)
         throw this.#describeLoop('settle() cannot end, because work is pending that never runs', true)
-      await this.#passWithoutLoop(ns)
-      steps = this.#nRuns === before ? steps + 1 : 0
+      const paused = this.#awaitProcess(ns)
+      await paused
+      await this.#passWithoutLoop(paused ? 0 : ns)
+      if (this.#nRuns !== before) steps = 0
+      else if (!paused) steps++
     }
   }
 
@@ -321,7 +324,9 @@ class Driver {
           timer.scope.invocation.fire(timer)
         } else if (ns > 0) {
           const step = Math.min(ns, untilTimer, this.addon.untilDue(this.world))
-          ns -= step - refusing(() => this.addon.advance(this.world, step))
+          const paused = this.#awaitProcess(step)
+          if (paused) await paused
+          else ns -= step - refusing(() => this.addon.advance(this.world, step))
         } else {
           return
         }
@@ -336,12 +341,14 @@ class Driver {
     this.#awaitBlocked()
     for (let quiet = 0, polls = 0; quiet < 2 && this.invocations.size > 0 && !this.failure;) {
       const before = this.#changes
-      await (polls > EAGER_TURNS ? pause() : nextTurn())
+      await (polls > EAGER_TURNS ? processWork.pause() : nextTurn())
       this.addon.step(this.world)
       const isBusy = this.#isBusy()
       if (this.turns && isBusy && polls > 0) this.#goOnBesideSockets()
+      const paused = !isBusy && this.#awaitProcess(0)
+      if (paused) await paused
       polls = isBusy && this.#changes === before ? polls + 1 : 0
-      quiet = isBusy || this.#changes !== before || (quiet === 1 && this.#wakeQuiet()) ? 0 : quiet + 1
+      quiet = isBusy || paused || this.#changes !== before || (quiet === 1 && this.#wakeQuiet()) ? 0 : quiet + 1
     }
     if (this.failure) return
     for (const invocation of this.#holding) this.addon.hold(invocation.handle, 0)
@@ -355,6 +362,17 @@ class Driver {
       this.#blocked.add(invocation)
     }
     return false
+  }
+
+  // Returns the promise of a short pause if a handler may be awaiting the work of the process, and the clock must not jump by jumpNs yet.
+  #awaitProcess(jumpNs) {
+    if (this.invocations.size === 0 || !processWork.find(0, jumpNs > 0)) return undefined
+    const waiting = [...this.invocations].filter(invocation => invocation.awaitsProcess(jumpNs))
+    if (waiting.length === 0) return undefined
+    const start = real.now()
+    return processWork.pause().then(() => {
+      for (const invocation of waiting) invocation.waitedMs += real.now() - start
+    })
   }
 
   // Another run has gone on, and may have released its lock.

@@ -1,7 +1,7 @@
 'use strict'
 
-// Everything that changes Node's globals and core modules. The import of the package makes only the changes that keep the process from AWS, and
-// defines the global awslambda. An engine adds the wrappers, which are removed after the last one is closed, and the guards. Those stay, because the
+// Everything that changes Node's globals and core modules. The import of the package makes only the changes that keep the process from AWS, watches
+// its real work, and defines the global awslambda. An engine adds the wrappers, which are removed after the last one is closed, and the guards. Those stay, because the
 // callbacks of a handler can still run: they keep its timers, output and exit from the test's process. outer.js loads this file.
 
 const { syncBuiltinESMExports } = require('node:module')
@@ -21,6 +21,7 @@ const modules = require('../modules/modules.js')
 const powertools = require('./powertools.js')
 const printedFindings = require('./printed-findings.js')
 const privateApis = require('./private-apis.js')
+const processWork = require('./process-work.js')
 const random = require('./random.js')
 const readings = require('../time/readings.js')
 const scope = require('./scope.js')
@@ -85,16 +86,15 @@ function release(realm, hasRunningHandlers = false) {
 function open(realm, driver) {
   retain(realm)
   readings.open(realm, driver)
-  work.open()
 }
 
 function close(realm, driver) {
-  work.close()
   readings.close(driver)
   release(realm, driver.invocations.size > 0)
 }
 
 prepare(globalThis)
+work.open()
 
 module.exports = {
   patches: { apply, close, open, prepare, refresh, release, retain },
@@ -111,6 +111,7 @@ module.exports = {
   modules,
   powertools,
   printedFindings,
+  processWork,
   scope,
   sdkHooks,
   streaming,

@@ -1,7 +1,7 @@
 'use strict'
 
 // Tracks the real work of each invocation: jobs of the thread pool, child processes, imports and sockets. driver.js holds the virtual clock while
-// there is any. Each piece of work has a function that returns its state.
+// there is any. Each piece of work has a function that returns its state. process-work.js hears of the work that other handlers may await, too.
 
 const { AsyncResource, asyncWrapProviders, createHook } = require('node:async_hooks')
 const { webcrypto } = require('node:crypto')
@@ -10,6 +10,7 @@ const { Socket } = require('node:net')
 const { adopt, real } = require('../time/clock.js')
 const { isProbing, refuse, refuseToConnect } = require('../sdk/fakes.js')
 const { noteConnect, noteWrite } = require('./belongings.js')
+const processWork = require('./process-work.js')
 const { running } = require('./scope.js')
 
 const DONE = 0
@@ -22,6 +23,7 @@ const SILENCE_MS = 10000 // work that shows no progress holds the clock so long,
 const PERHAPS_MS = 1000 // a connection that is perhaps busy delays a timer so long
 const ENDLESS_MS = 60000 // work that does show progress, or that needs nothing from outside, holds the clock so much longer
 const SELF_CONTAINED = ['a file', 'an import', 'crypto', 'esbuild', 'WebAssembly', 'zlib']
+const SHARED = ['a file', 'crypto', 'DNS', 'zlib'] // see process-work.js
 
 class Work {
   constructor(timeoutMs) {
@@ -128,7 +130,7 @@ const openHandle = (id, handle) => () => (handle.hasRef?.() ? BUSY : DONE)
 // A stream with a full buffer waits for its reader.
 const compression = (id, handle) => () => {
   const stream = ownerOf(handle)
-  if (!stream || stream.destroyed) return DONE
+  if (!stream?._handle || stream.destroyed) return DONE
   return handle.buffer && stream.readableLength < stream.readableHighWaterMark ? BUSY : IDLE
 }
 
@@ -181,23 +183,22 @@ const starts = createHook({
   init(id, type, trigger, resource) {
     if (type === 'PROMISE' || type === 'TickObject') return
     const invocation = current()
-    const kind = invocation && kindOf(type, resource)
-    const state = kind?.[1](id, resource)
-    if (state) invocation.track(resource, kind[0], state)
+    if (type === 'Timeout' && !invocation) return processWork.addTimer(resource)
+    const [what, watch] = kindOf(type, resource) ?? []
+    const isShared = SHARED.includes(what)
+    const state = (invocation || isShared) && watch?.(id, resource)
+    if (!state) return
+    invocation?.track(resource, what, state)
+    if (!isShared) return
+    const isDone = () => state() === DONE
+    processWork.addJob(what, isDone, () => state() === BUSY)
   }
 })
 
-let nEngines = 0
-
+// Is called at the import of the package, because a handler may await work that is older than its engine.
 function open() {
-  if (nEngines++ === 0) starts.enable()
-}
-
-function close() {
-  if (--nEngines > 0) return
-  starts.disable()
-  jobEnds.disable()
-  jobs.clear()
+  starts.enable()
+  processWork.open()
 }
 
 // ---- sockets. They outlive invocations in connection pools, so a socket is the work of each invocation that writes to it.
@@ -253,4 +254,4 @@ function register(wrappers, realm, guards, fromImport) {
     wrappers.around(realm.WebAssembly, name, (usual, _, args) => holding('WebAssembly', usual(...args)))
 }
 
-module.exports = { BUSY_UNLESS_TIMERS, Work, close, holding, open, register }
+module.exports = { BUSY_UNLESS_TIMERS, Work, holding, open, register }

@@ -22,6 +22,7 @@ const {
   middy,
   powertools,
   privateApis,
+  processWork,
   scope: { Exit },
   streaming,
   work: { Work }
@@ -35,6 +36,7 @@ const PENDING = 1
 const FAILED = 2
 const KILLED = 137 // the exit status after SIGKILL
 const MAX_LOG = 256 * 1024
+const LAST_PART = 0.1 // of the timeout. A watchdog, such as middy's, fires in it
 const MAX_READS = 100000 // a handler that reads the same time more often than this is waiting for it in a loop
 
 // Those of node:assert, of chai and vitest, and of jest.
@@ -56,6 +58,7 @@ class Invocation {
   busyUntil = 0 // the time that the handler sees, if it has waited for the clock in a loop
   wasCutOff = false // its handler has not returned or thrown
   wasKilled = false
+  waitedMs = 0 // the real time for which it has waited for the work of the process
   #nLines = 0 // of the log
   #nRepeatedLines = 0 // that are still to come
   #readAt = -1
@@ -140,6 +143,18 @@ class Invocation {
       this.log(`lambdainvoke: the virtual clock goes on after waiting ${seconds} real seconds for ${what}\n`)
       if (what === 'a socket' && !mayBeWaiting) this.#neverBecomeIdle()
     })
+  }
+
+  // Whether the process has real work that the handler may be awaiting, so that the clock must not jump by jumpNs.
+  awaitsProcess(jumpNs) {
+    const { timeoutMs } = this.environment
+    const leftMs = this.driver.addon.remaining(this.handle) - jumpNs / 1e6
+    const what = processWork.find(this.waitedMs, jumpNs > 0 && leftMs < timeoutMs * LAST_PART)
+    if (!what || this.waitedMs < timeoutMs) return Boolean(what)
+    this.environment.note(
+      `has waited ${timeoutMs / 1000} real seconds for ${what} of the process, and then the virtual clock went on`
+    )
+    return false
   }
 
   // An open connection keeps the event loop busy, so on AWS a function that waits for the empty loop times out.

@@ -299,7 +299,6 @@ function conditions(test, equal) {
   test('a send that is not awaited waits for the next invocation', async engine => {
     const sqs = new SQSClient()
     const out = engine.queue('out')
-    await sqs.send(new SendMessageCommand({ QueueUrl: engine.queue('warm').url, MessageBody: 'a' }))
     const f = engine.function('f', async ({ body }) => {
       if (body) sqs.send(new SendMessageCommand({ QueueUrl: out.url, MessageBody: body }))
       else await sleep(1000)
