@@ -381,7 +381,7 @@ export class Engine {
   readonly now: Date
   readonly region: string
   readonly account: string
-  /** The work that was lost, such as an event that has failed for good and has no destination. It has the first 1,000 losses. */
+  /** The work that was lost, such as an event that has failed for good and has no destination. It has the first 1,000 losses. Those that a test has read are not printed. */
   readonly losses: string[]
   /** The failed runs, the handlers' output, the timeline, and lost and pending work, as a failed test shows them. */
   report(): string

@@ -7,12 +7,14 @@ const { LambdaError, refusing } = require('./errors.js')
 const {
   clock: { real },
   processWork,
-  scope: { outside, running }
+  scope: { outside, running },
+  usage: { readIdleMs }
 } = require('../process/outer.js')
 const { disconnectCrashed, isBlocked } = require('./stalls.js')
 const { TimerQueue } = require('../time/timer-queue.js')
 
 const EAGER_TURNS = 50 // real work is polled without a pause at first, and then once a millisecond
+const LEFTOVER_MS = 1000 // settle waits so long for the real work that handlers have left behind
 const MAX_RUNS_AT_ONCE = 100000 // more runs than this while the clock stands still are an endless loop
 const MAX_STEPS_WITHOUT_RUN = 10000
 const MAX_STEPS_TO_CLOSE = 100000
@@ -164,6 +166,7 @@ class Driver {
         this.addon.checkLoops(this.world) // an earlier loop is not this call's
         await this.#passUntilIdle()
         if (this.#beginsLateDuplicate()) await this.#passUntilIdle()
+        await this.#awaitLeftovers()
       } finally {
         this.#runLimit = Infinity
       }
@@ -285,6 +288,13 @@ class Driver {
     )
   }
 
+  // A request that a handler has not awaited is known as a loss only when the SDK has read its configuration, and has signed it.
+  async #awaitLeftovers() {
+    const start = real.now()
+    await nextTurn()
+    while (processWork.find(0, false) && real.now() - start < LEFTOVER_MS) await processWork.pause()
+  }
+
   // For the end of a step of the test.
   #beginsLateDuplicate() {
     return this.faults !== undefined && this.addon.endStep(this.world) === 1
@@ -341,7 +351,7 @@ class Driver {
     this.#awaitBlocked()
     for (let quiet = 0, polls = 0; quiet < 2 && this.invocations.size > 0 && !this.failure;) {
       const before = this.#changes
-      await (polls > EAGER_TURNS ? processWork.pause() : nextTurn())
+      await (polls > EAGER_TURNS ? this.#pauseForWork() : nextTurn())
       this.addon.step(this.world)
       const isBusy = this.#isBusy()
       if (this.turns && isBusy && polls > 0) this.#goOnBesideSockets()
@@ -353,6 +363,14 @@ class Driver {
     if (this.failure) return
     for (const invocation of this.#holding) this.addon.hold(invocation.handle, 0)
     this.#holding.clear()
+  }
+
+  // Runs that wait at the same time share the time, because they may be slowing each other down.
+  async #pauseForWork() {
+    const waiting = [...this.#holding].filter(each => !this.#blocked.has(each) && each.isReallyWaiting())
+    const start = readIdleMs()
+    await processWork.pause()
+    for (const { usage } of waiting) usage.waitingMs += (readIdleMs() - start) / waiting.length
   }
 
   #isBusy() {

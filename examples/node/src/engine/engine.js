@@ -24,7 +24,8 @@ const {
   scope: { currentScenario, outside },
   wasm
 } = require('../process/outer.js')
-const { Findings, print } = require('../project/findings.js')
+const { Findings } = require('../project/findings.js')
+const { Losses } = require('../project/losses.js')
 const { describeLoop, prepareReport } = require('./report.js')
 const { remember } = require('./run.js')
 const runner = require('../modules/runner.js')
@@ -33,7 +34,6 @@ const { Source, folderSource, variablesOf } = require('../modules/source.js')
 const { Turns } = require('../explore/turns.js')
 
 const YEAR_S = 366 * 86400
-const MAX_LOSSES = 1000 // the first ones are kept
 const KINDS = {
   functions: 'function',
   queues: 'queue',
@@ -118,7 +118,7 @@ class Engine {
     this._own = own
     this._runs = []
     this._lines = [] // of the timeline, beside the runs
-    this._losses = []
+    this._losses = new Losses(() => this.#findTest())
     this._hasMoved = false // to the region and the account of CDK's stacks
     this._notes = [] // for the report
     this._copyPackages = [...copyPackages]
@@ -310,7 +310,7 @@ class Engine {
   }
 
   get losses() {
-    return [...this._losses]
+    return this._losses.read()
   }
 
   report() {
@@ -384,6 +384,13 @@ class Engine {
     runner.onFailure(test, this, () => this.report())
   }
 
+  // A closed engine still belongs to its last test.
+  #findTest() {
+    const isWatching = this.#test && !(this._driver.isOpen && runner.hasEnded(this.#test))
+    const test = isWatching ? this.#test : (runner.findRunningTest() ?? this.#test)
+    return { test, name: test && runner.nameOf(test) }
+  }
+
   // Has queues and streams report the items that they have lost while time has passed.
   #findExpired() {
     const { addon, isOpen, world } = this._driver
@@ -434,8 +441,7 @@ class Engine {
     if (kind === 'fault' || kind === 'note') {
       this._note(text)
     } else if (kind === 'loss' || kind === 'injected loss') {
-      if (this._losses.length < MAX_LOSSES) this._losses.push(text)
-      if (kind === 'loss') print('loss', key, text)
+      this._losses.add(text, kind === 'loss' ? key : undefined)
     } else if (kind === 'sns') {
       const { topic, message } = JSON.parse(text)
       const published = this._own.topics.get(String(topic).split(':').at(-1))?._published

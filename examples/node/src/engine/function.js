@@ -81,6 +81,7 @@ class LambdaFunction {
     this._isChecked = isChecked // its calls are compared with its role
     this._notes = new Set()
     this._runs = []
+    this._unsetPartial = new Map() // the names of the queues that it reads without the option partial, by ARN
     hide(this)
   }
 
@@ -178,6 +179,7 @@ class LambdaFunction {
     const responses = partial === undefined ? REPORT_IF_PRESENT : ifGiven
     const patterns = filters && write(filters, 'the list of filters')
     this._api.call('addMapping', queue.arn, this.name, batch, window * 1000, patterns, responses)
+    if (partial === undefined) this._unsetPartial.set(queue.arn, queue.name)
     this._driver.wake()
     return this
   }
@@ -205,6 +207,19 @@ class LambdaFunction {
       )
     }
     return this
+  }
+
+  // A mapping without the option partial heeds batchItemFailures, unlike one with AWS's defaults.
+  _checkBatchResponse(run) {
+    if (this._unsetPartial.size === 0 || !(run.result?.batchItemFailures?.length > 0)) return
+    const arn = run.event?.Records?.[0]?.eventSourceARN
+    if (!this._unsetPartial.has(arn)) return
+    this._engine._findings.add(
+      'partial',
+      `${this.name} partial ${arn}`,
+      `${run.function} returns batchItemFailures for ${this._unsetPartial.get(arn)}, but AWS ignores them by default, and does not retry those items`,
+      'Pass partial: true to onQueue(), and add ReportBatchItemFailures to the FunctionResponseTypes of the deployed mapping.'
+    )
   }
 
   _record(run) {

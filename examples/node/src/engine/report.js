@@ -164,7 +164,7 @@ function prepareReport(engine) {
         'Timeline',
         shorten(timeline, MAX_TIMELINE).map(entry => (typeof entry === 'string' ? entry : describeRun(entry)))
       ),
-      ...section('Lost work', shorten(engine._losses, MAX_FAILURES)),
+      ...section('Lost work', shorten(engine._losses.texts, MAX_FAILURES)),
       ...section('Still pending (settle() would go on)', shorten(pending, MAX_TIMELINE)),
       ...section(
         'Queues',

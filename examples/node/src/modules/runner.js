@@ -8,6 +8,7 @@ const { executionAsyncResource } = require('node:async_hooks')
 const { relative } = require('node:path')
 const {
   modules,
+  nodeTests,
   privateApis: { relyOn },
   realm,
   scope: { outside },
@@ -101,6 +102,8 @@ const jestRunner = {
     return this.circusState()?.currentlyRunningTest
   },
 
+  nameOf: jestNameOf,
+
   findAfterAll() {
     return this.circusState()?.hasStarted === false ? globalThis.afterAll : undefined
   },
@@ -152,6 +155,8 @@ const jestRunner = {
 const vitestPatternOf = ({ name, suite }) =>
   (suite?.name && !suite.filepath ? `${vitestPatternOf(suite)}( >)? ` : '') + toPattern(name)
 
+const vitestNameOf = ({ name, suite }) => (suite?.name && !suite.filepath ? `${vitestNameOf(suite)} > ${name}` : name)
+
 const vitestRunner = {
   name: 'vitest',
 
@@ -195,6 +200,8 @@ const vitestRunner = {
     return current?.type === 'test' && !current.concurrent ? current : undefined
   },
 
+  nameOf: vitestNameOf,
+
   findAfterAll() {
     const { current } = globalThis.__vitest_worker__
     const isCollecting = current?.type === 'suite' && !current.result
@@ -234,8 +241,11 @@ const vitestRunner = {
 
 // ---- node:test
 
+const nodeNameOf = ({ name, parent }) => (parent?.parent ? `${nodeNameOf(parent)} > ${name}` : name)
+
 const nodeRunner = {
   name: 'Node',
+  nameOf: nodeNameOf,
   prepare() {},
   loads: () => false,
   findAfterAll: () => undefined,
@@ -302,11 +312,21 @@ module.exports = {
   load: file => runner.load(file),
   currentTest: () => runner.currentTest(),
   hasEnded: test => runner.hasEnded(test),
+  nameOf: test => runner.nameOf(test),
   commandFor: test => runner.commandFor(test),
   beginScenario: (test, isFirst) => (test ? runner.beginScenario(test, isFirst) : () => {}),
 
   // The failures of assertions that do not throw: jest's snapshots, and vitest's expect.soft.
   takeErrors: test => (test ? runner.takeErrors(test) : []),
+
+  // Unlike currentTest, this finds a test of node:test after its first await, too.
+  findRunningTest: () => (runner === nodeRunner ? nodeTests.findRunning() : runner.currentTest()),
+
+  // Calls a function after the test, or at once if the runner cannot do that.
+  afterTest(test, call) {
+    if (runner === vitestRunner && test && !runner.hasEnded(test)) test.context.onTestFinished(call)
+    else call()
+  },
 
   // The runner's afterAll, while it collects the tests of a file.
   findAfterAll: () => runner.findAfterAll(),

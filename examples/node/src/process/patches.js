@@ -18,6 +18,7 @@ const isolation = require('./isolation.js')
 const localTime = require('../time/local-time.js')
 const middy = require('./middy.js')
 const modules = require('../modules/modules.js')
+const nodeTests = require('./node-tests.js')
 const powertools = require('./powertools.js')
 const printedFindings = require('./printed-findings.js')
 const privateApis = require('./private-apis.js')
@@ -27,6 +28,7 @@ const readings = require('../time/readings.js')
 const scope = require('./scope.js')
 const sdkHooks = require('../sdk/sdk-hooks.js')
 const streaming = require('../runtime/streaming.js')
+const usage = require('./usage.js')
 const variables = require('./variables.js')
 const work = require('./work.js')
 const { Wrappers } = require('./wrap.js')
@@ -109,11 +111,13 @@ module.exports = {
   isolation,
   middy,
   modules,
+  nodeTests,
   powertools,
   printedFindings,
   processWork,
   scope,
   sdkHooks,
   streaming,
+  usage,
   work
 }

@@ -1,6 +1,6 @@
 'use strict'
 
-// Prints each finding, loss and refused call once for the process, and the summary of permissions.
+// Prints each finding and refused call once for the process, the losses that no test has read, and the summary of permissions.
 // outer.js loads this file, so that the test files of one worker of jest share it.
 
 const { outside } = require('./scope.js')
@@ -16,11 +16,12 @@ const MAX_SUBJECTS = 50 // for each reason, as in the library
 
 const keysByKind = new Map()
 const waiting = []
+const losses = new Map() // by key: { kind, text, nUnread }
+let awaitsExit = false
 
 const prefixOf = kind => OTHER_PREFIXES[kind] ?? PREFIX
 
-function print() {
-  const all = waiting.splice(0)
+function print(all) {
   for (const prefix of [PREFIX, ...Object.values(OTHER_PREFIXES)]) {
     const texts = all.filter(({ kind }) => prefixOf(kind) === prefix).map(({ text }) => text.replace(/^/gm, '  '))
     if (texts.length > 0) process.stderr.write(`${prefix.trimEnd()}\n${texts.join('\n\n')}\n`)
@@ -34,12 +35,38 @@ function isNew(kind, key) {
   return true
 }
 
-// jest and vitest end their workers without the event 'exit', so there a finding cannot wait for it.
+function printWaiting() {
+  const all = [...waiting.splice(0), ...losses.values()]
+  losses.clear()
+  outside(() => print(all))
+}
+
+// jest and vitest end their workers without the event 'exit', so findings.js calls printWaiting for them.
+function printAtExit() {
+  if (!awaitsExit) outside(() => process.once('exit', printWaiting))
+  awaitsExit = true
+}
+
 function add(kind, key, text, mayWait) {
   if (!isNew(kind, key)) return
+  if (!mayWait) return outside(() => print([{ kind, text }]))
   waiting.push({ kind, text })
-  if (!mayWait) outside(print)
-  else if (waiting.length === 1) outside(() => process.once('exit', print))
+  printAtExit()
+}
+
+// Returns a function that withdraws the loss, unless it has been printed.
+function addLoss(key, text) {
+  printAtExit()
+  if (!losses.has(key) && losses.size >= MAX_FINDINGS) {
+    losses.set('more', { kind: 'loss', text: `Only the first ${MAX_FINDINGS} losses are shown.` })
+    return () => {}
+  }
+  const loss = losses.get(key) ?? { kind: 'loss', text, nUnread: 0 }
+  losses.set(key, loss)
+  loss.nUnread++
+  return () => {
+    if (--loss.nUnread === 0 && losses.get(key) === loss) losses.delete(key)
+  }
 }
 
 // ---- the summary
@@ -80,4 +107,4 @@ function addSummary(summary, mayWait) {
   }
 }
 
-module.exports = { PREFIX, add, addSummary, prefixOf, printSummary }
+module.exports = { PREFIX, add, addLoss, addSummary, prefixOf, printSummary, printWaiting }

@@ -38,6 +38,7 @@ class Scope {
     this.timers = new Set()
     this.invocation = undefined // between invocations the scope is frozen: its timers wait, and its output is lost
     this.hasEnded = false // by a timeout, an exit, a crash or the end of the engine
+    this.hasReturned = false // the handler of its last invocation has returned or thrown, and was not cut off
     this.belongings = new Map() // for each thing that ends with the scope, the function that ends it
   }
 

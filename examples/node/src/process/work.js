@@ -10,6 +10,7 @@ const { Socket } = require('node:net')
 const { adopt, real } = require('../time/clock.js')
 const { isProbing, refuse, refuseToConnect } = require('../sdk/fakes.js')
 const { noteConnect, noteWrite } = require('./belongings.js')
+const nodeTests = require('./node-tests.js')
 const processWork = require('./process-work.js')
 const { running } = require('./scope.js')
 
@@ -24,6 +25,7 @@ const PERHAPS_MS = 1000 // a connection that is perhaps busy delays a timer so l
 const ENDLESS_MS = 60000 // work that does show progress, or that needs nothing from outside, holds the clock so much longer
 const SELF_CONTAINED = ['a file', 'an import', 'crypto', 'esbuild', 'WebAssembly', 'zlib']
 const SHARED = ['a file', 'crypto', 'DNS', 'zlib'] // see process-work.js
+const OF_THE_TEST = ['a cold start', 'an import', 'esbuild', 'the emulator'] // these take no such time on AWS
 
 class Work {
   constructor(timeoutMs) {
@@ -60,6 +62,12 @@ class Work {
   listAwaitedSockets() {
     const isAwaited = ([, { what, state }]) => what === 'a socket' && state(this) === BUSY
     return [...this.pieces].filter(isAwaited).map(([socket]) => socket)
+  }
+
+  // Whether it certainly waits for something for which it would wait on AWS, too.
+  isWaiting() {
+    const busy = [...this.pieces.values()].filter(({ state }) => state(this) === BUSY)
+    return busy.length > 0 && !busy.some(({ what }) => OF_THE_TEST.includes(what))
   }
 
   hasOnlySockets() {
@@ -182,6 +190,7 @@ function kindOf(type, resource) {
 const starts = createHook({
   init(id, type, trigger, resource) {
     if (type === 'PROMISE' || type === 'TickObject') return
+    if (type === 'Test') return nodeTests.note(resource)
     const invocation = current()
     if (type === 'Timeout' && !invocation) return processWork.addTimer(resource)
     const [what, watch] = kindOf(type, resource) ?? []

@@ -18,8 +18,14 @@ const print = (kind, key, text) => printedFindings.add(kind, key, text, runner.n
 let afterAll = runner.findAfterAll()
 afterAll?.(() => {
   afterAll = undefined
+  printedFindings.printWaiting()
   printedFindings.printSummary()
 })
+
+// Has the losses printed when the test can no longer read them: at the end of the process or of the file, or else at its own.
+function printLater(test) {
+  if (runner.name !== 'Node' && !afterAll) runner.afterTest(test, printedFindings.printWaiting)
+}
 
 // A client with other keys, such as those of an assumed role, has other permissions. Call this in the handler's scope.
 function hasFunctionKey(request) {
@@ -32,6 +38,7 @@ class Findings {
   texts = [] // for the report, with the warnings of the templates
   #api
   #lists = [] // the warnings of each app
+  #keys = new Set() // of the package's own findings
   #nRead = 0
   #isEnforced = false
 
@@ -62,13 +69,22 @@ class Findings {
   // template may be correct.
   collect(place = '') {
     for (const { Kind, Key, Text, Advice } of this.#read(`findings?All=true&Skip=${this.#nRead}`).Findings) {
-      const text = place ? `${Text} (${place})` : Text
-      const prefix = prefixOf(Kind)
-      const warnings = prefix === PREFIX ? this.#lists : []
       this.#nRead++
-      for (const list of [this.texts, ...warnings]) list.push(`${prefix}${text}. ${Advice}`)
-      print(Kind, Key, `${text}.\n${Advice}`)
+      this.#record(Kind, Key, place ? `${Text} (${place})` : Text, Advice)
     }
+  }
+
+  // For a finding of the package. Of those with one key, only the first counts.
+  add(kind, key, text, advice) {
+    if (!this.#keys.has(key)) this.#record(kind, key, text, advice)
+    this.#keys.add(key)
+  }
+
+  #record(kind, key, text, advice) {
+    const prefix = prefixOf(kind)
+    const warnings = prefix === PREFIX ? this.#lists : []
+    for (const list of [this.texts, ...warnings]) list.push(`${prefix}${text}. ${advice}`)
+    print(kind, key, `${text}.\n${advice}`)
   }
 
   // Returns the service's error if permissions are enforced and the role does not allow the request.
@@ -106,4 +122,4 @@ class Findings {
   }
 }
 
-module.exports = { Findings, print }
+module.exports = { Findings, print, printLater }

@@ -42,7 +42,7 @@ class Environment {
   #handler
   #scope
   #lastRun
-  #thaw // { promise, resolve }, if requests wait for the next invocation
+  #thaw // { promise, resolve, takeBacks }, if requests wait for the next invocation
 
   // The arguments after the function are what the engine says about its version.
   constructor(fn, id, version, memory, timeoutMs, attributes, initializationType, lambdaVariables) {
@@ -97,6 +97,7 @@ class Environment {
     this.#lastRun = run
     fn._record(run)
     patches.refresh(globalThis)
+    for (const takeBack of this.#thaw?.takeBacks ?? []) takeBack()
     this.#thaw?.resolve()
     this.#thaw = undefined
     // The timers of a handler that the test has imported end with the invocation, because all environments share its module.
@@ -135,15 +136,23 @@ class Environment {
     if (notes.size < MAX_NOTES) notes.add(`${logicalId ?? name} ${text}`)
   }
 
-  // AWS freezes an execution environment when its handler has returned. Resolves when the next invocation begins.
+  // For a request that the handler has not awaited. Returns a function that takes the loss back.
+  loseRequest(request) {
+    const name = this.fn.logicalId ?? this.fn.name
+    const text = `${name} returned before its request ${request} was sent. AWS freezes the function then, so the request is lost unless another invocation follows. Await it`
+    return this.fn._engine._losses.add(text, `${name} ${request}`)
+  }
+
+  // AWS freezes an execution environment when its handler has returned. Resolves when the next invocation begins. Until then, the request is a loss.
   thawed(request) {
     this.note(
       `returned before its request ${request} was sent. As on AWS, the request waits for the next invocation, or is lost. Await it`
     )
     if (!this.#thaw) {
-      const thaw = (this.#thaw = {})
+      const thaw = (this.#thaw = { takeBacks: [] })
       thaw.promise = new Promise(resolve => (thaw.resolve = resolve))
     }
+    this.#thaw.takeBacks.push(this.loseRequest(request))
     return this.#thaw.promise
   }
 

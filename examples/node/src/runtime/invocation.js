@@ -25,6 +25,7 @@ const {
   processWork,
   scope: { Exit },
   streaming,
+  usage: { Usage },
   work: { Work }
 } = require('../process/outer.js')
 const { Run } = require('../engine/run.js')
@@ -52,6 +53,7 @@ class Invocation {
   hasEnded = false
   hasReturned = false // the handler of a strict function has, but its response is not sent yet
   work = undefined
+  usage = undefined // on the virtual clock, once its handler is called
   trace = undefined // the value of _X_AMZN_TRACE_ID, once it has been read
   nCalls = 0 // calls of an engine that have no response yet
   onIdle = undefined // is called when nothing is left that would keep a process alive
@@ -79,6 +81,7 @@ class Invocation {
   // Returns the response, PENDING or FAILED. A handler that is not loaded yet is a promise.
   start(handler, payload, context) {
     this.scope.invocation = this
+    this.scope.hasReturned = false
     for (const timer of this.scope.timers) this.driver.timers.add(timer)
     return runIn(this.scope, () => {
       try {
@@ -140,9 +143,17 @@ class Invocation {
     const mayBeWaiting = this.scope.timers.size > 0 || this.nCalls > 0 || Boolean(this.driver.turns?.isWaiting(this))
     return this.work.isBusy(mayBeWaiting, (what, seconds) => {
       noteStall(this)
+      if (this.usage) this.usage.waitingMs = 0 // the handler may not have needed that work
       this.log(`lambdainvoke: the virtual clock goes on after waiting ${seconds} real seconds for ${what}\n`)
       if (what === 'a socket' && !mayBeWaiting) this.#neverBecomeIdle()
     })
+  }
+
+  // Whether the run would be waiting on AWS, too. If one of its timers is due, it may be sleeping beside work that it does not await.
+  isReallyWaiting() {
+    if (this.usage?.nExcused !== 0 || !this.work?.isWaiting()) return false
+    const lastPart = this.startedAt + this.environment.timeoutMs * (1 - LAST_PART) * 1e6
+    return ![...this.scope.timers].some(timer => timer.hasRef() && timer.due < lastPart)
   }
 
   // Whether the process has real work that the handler may be awaiting, so that the clock must not jump by jumpNs.
@@ -179,7 +190,7 @@ class Invocation {
   fire(timer) {
     this.driver.hold(this)
     try {
-      runIn(this.scope, () => timer.fire())
+      runIn(this.scope, () => this.#counting(() => timer.fire()))
     } catch (error) {
       this.environment.crash(this.scope, error, false)
     }
@@ -232,6 +243,10 @@ class Invocation {
     this.driver.addon.fail(this.handle, JSON.stringify(error))
   }
 
+  #counting(work) {
+    return this.usage ? this.usage.count(work) : work()
+  }
+
   #isRepeated() {
     return !this.environment.isLoaded && this.#nRepeatedLines-- > 0
   }
@@ -270,8 +285,9 @@ class Invocation {
     middy.isolatePending()
     if (privateApis.findProblem()) throw new SetupError(privateApis.findProblem())
     const before = httpPatches.snapshot()
+    if (!this.driver.isReal) this.usage = new Usage()
     try {
-      return this.#enter(handler, event, context)
+      return this.#counting(() => this.#enter(handler, event, context))
     } finally {
       httpPatches.confine(before)
     }
@@ -319,14 +335,25 @@ class Invocation {
     if (!this.driver.isReal && !this.hasEnded) hangs.endRun()
     this.hasEnded = true
     this.wasCutOff = this.scope.hasEnded
+    this.scope.hasReturned = !this.wasCutOff
+    if (!this.wasCutOff) this.#checkRealTime()
     this.scope.invocation = this.environment.invocation = undefined
     this.driver.forget(this)
+  }
+
+  #checkRealTime() {
+    const { fn, timeoutMs } = this.environment
+    const excess = this.usage?.describeExcess(timeoutMs, globalThis)
+    if (!excess) return
+    const text = `${this.run.function} ${excess}, but its timeout is ${timeoutMs / 1000} s`
+    fn._engine._findings.add('size', `${this.run.function} Timeout`, text, 'Increase its Timeout.')
   }
 
   #succeed(text) {
     const { fn } = this.environment
     if (fn._isChecked) fn._engine._findings.checkResponse(fn, text)
     Run.respond(this.run, this.chunks ? Buffer.concat(this.chunks).toString() : text)
+    if (text.includes('batchItemFailures')) fn._checkBatchResponse(this.run)
     this.#end()
     return text
   }

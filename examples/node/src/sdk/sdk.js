@@ -106,6 +106,17 @@ async function fromSdk({ response: { statusCode, headers, body } }) {
   return { status: statusCode, headers, body: isStream(body) ? Buffer.concat(chunks) : toBuffer(body) }
 }
 
+// An emulator is slower than AWS, so the wait for it does not count toward the run's timeout.
+async function excusing(exchange) {
+  const usage = running.getStore()?.invocation?.usage ?? { nExcused: 0 }
+  usage.nExcused++
+  try {
+    return await exchange()
+  } finally {
+    usage.nExcused--
+  }
+}
+
 // The response waits for a turn, too. So all requests of a Promise.all are sent before one of them can end the invocation, as on AWS.
 async function makeExplored(invocation, request, options, route) {
   const { driver, scope } = invocation
@@ -183,7 +194,9 @@ class Sdk {
   async handle(request, options = {}, usual = sendAlone, askFake) {
     const scope = running.getStore()
     const isFrozen = scope && (!scope.invocation || scope.invocation.hasReturned)
-    if (isFrozen && !scope.hasEnded) await scope.environment.thawed(`${serviceOf(request)} ${operationOf(request)}`)
+    const describe = () => `${serviceOf(request)} ${namedOperationOf(request) ?? request.method}`
+    if (isFrozen && !scope.hasEnded) await scope.environment.thawed(describe())
+    else if (isFrozen && scope.hasReturned) scope.environment.loseRequest(describe())
     if (scope?.hasEnded) return new Promise(() => {}) // on AWS, its process would be gone
     const route = (sent, isOwn) =>
       isOwn ? this.#deliver(sent, undefined, sendAlone) : this.#route(sent, options.abortSignal, usual, askFake)
@@ -229,7 +242,7 @@ class Sdk {
     if (service !== 's3') this.#hasLeftData = true
     if (!isForAws && this.#engine) redirect(this.#engine, service, request.headers)
     const forward = async () => toSdk(await aborting(abortSignal, this.bridge.forward(service, request)))
-    return this.bridge.watch(service, request, isForAws, isForAws ? forward : () => usual(request))
+    return excusing(() => this.bridge.watch(service, request, isForAws, isForAws ? forward : () => usual(request)))
   }
 
   // Returns the error. It is also printed, because a handler may catch it, and its test may then pass.
