@@ -17,7 +17,8 @@ const COMMON = `${OFFLINE}
   const { S3 } = require('@aws-sdk/client-s3')
   const { SNS } = require('@aws-sdk/client-sns')
   const { SQS } = require('@aws-sdk/client-sqs')
-  const config = { region: 'us-east-1', maxAttempts: 1 }
+  const logger = { debug() {}, info() {}, warn() {}, error() {} }
+  const config = { region: 'us-east-1', maxAttempts: 1, logger }
   const outcome = call => call.then(() => 'ok', error => error.cause?.message ?? error.message)
   const findKey = async more => (await new SQS({ ...config, ...more }).config.credentials()).accessKeyId
   const list = more => outcome(new DynamoDB({ ...config, ...more }).listTables())
@@ -25,10 +26,13 @@ const COMMON = `${OFFLINE}
 const profile = name => `[${name}]\naws_access_key_id = ${KEY}\naws_secret_access_key = invented\n`
 const home = project({
   '.aws/credentials': profile('default') + profile('work'),
+  'parent.js':
+    "exports.handler = async () => JSON.parse(require('child_process').execFileSync(process.execPath, ['other.js']))",
   'key.js': `${COMMON} exports.handler = event => findKey(event)`,
   'bundled.js': `${COMMON} exports.send = (QueueUrl, more) => outcome(new SQS({ ...config, ...more }).sendMessage({ QueueUrl, MessageBody: 'm' }))`,
   'other.js': `${COMMON}
     const calls = [findKey(), list(), outcome(new S3(config).listBuckets()), outcome(new SNS(config).listTopics())]
+    calls.push(outcome(new SQS(config).sendMessage({ QueueUrl: 'https://sqs.us-east-1.amazonaws.com/0/q', MessageBody: 'm' })))
     Promise.all(calls).then(seen => require('node:worker_threads').parentPort?.postMessage(seen) ?? console.log(JSON.stringify(seen)))`
 })
 
@@ -36,8 +40,8 @@ const home = project({
 function run(body, variables) {
   const program = `${COMMON}
     const { execFileSync } = require('node:child_process')
-    const { Worker } = require('node:worker_threads')
     const { Engine } = require('lambdainvoke')
+    const { Worker } = require('node:worker_threads')
     const runChild = (...args) => JSON.parse(execFileSync(process.execPath, args))
     const main = async () => { ${body} }
     main().then(result => console.log(JSON.stringify(result ?? null)))`
@@ -76,7 +80,7 @@ test('workers, child processes and exit hooks get the placeholder, and an error 
   const { seen, stderr } = run(
     `const engine = new Engine()
     process.on('exit', () => console.error(JSON.stringify(runChild('other.js'))))
-    const ofHandler = await engine.function('f', async () => runChild('other.js'), { timeout: 900 }).invoke()
+    const ofHandler = await engine.function('f', 'parent.handler', { code: '.', timeout: 900 }).invoke()
     engine.close()
     return [ofHandler, await new Promise(resolve => new Worker('./other.js').on('message', resolve))]`,
     { ...WITH_KEY, AWS_USE_FIPS_ENDPOINT: 'true', AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'true' }
@@ -85,6 +89,15 @@ test('workers, child processes and exit hooks get the placeholder, and an error 
     assert.equal(key, 'testing')
     for (const error of errors) assert.match(error, REFUSED)
   }
+})
+
+test("a worker keeps the process's options, and a subclass of Worker its methods", () => {
+  const child = `require('lambdainvoke')
+    class Own extends require('node:worker_threads').Worker { kind = 'own' }
+    const worker = new Own("require('node:worker_threads').parentPort.postMessage(process.noDeprecation)", { eval: true })
+    worker.on('message', seen => console.log(JSON.stringify([seen, worker.kind])))`
+  const args = JSON.stringify(['--no-deprecation', '--max-old-space-size=999', '-e', child])
+  assert.deepEqual(run(`return runChild(...${args})`, { NODE_OPTIONS: '--max-old-space-size=999' }).seen, [true, 'own'])
 })
 
 test("a child that imports the package does not take its parent's endpoint for an emulator", () => {

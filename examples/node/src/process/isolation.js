@@ -1,16 +1,20 @@
 'use strict'
 
 // Hides the developer's AWS identity from the whole process, from the import of the package on. It changes the real environment variables, so that
-// workers, exit hooks and child processes get them too. Their SDKs are sent to the endpoint of refusing-server.js. patches.js calls it.
+// workers, exit hooks and child processes get them too. Their SDKs are sent to the endpoint of refusing-server.js, and
+// those in Node.js get preload.js. patches.js calls it.
 
 const { devNull } = require('node:os')
 const { join } = require('node:path')
-const { Worker } = require('node:worker_threads')
-const { OWN_ENDPOINT, USE_AWS } = require('../sdk/aws-hosts.js')
+const tls = require('node:tls')
+const threads = require('node:worker_threads')
+const { HAS_PACKAGE, OWN_ENDPOINT, USE_AWS } = require('../sdk/aws-hosts.js')
+const { outside } = require('./scope.js')
 
 const PLACEHOLDER = 'testing'
 const START_MS = 60000 // for the server's thread
 const CLOSED_PORT = 1
+const PRELOAD = `--require ${JSON.stringify(join(__dirname, '../sdk/preload.js'))}`
 
 const KEY = { AWS_ACCESS_KEY_ID: PLACEHOLDER, AWS_SECRET_ACCESS_KEY: PLACEHOLDER, AWS_SESSION_TOKEN: PLACEHOLDER }
 
@@ -66,7 +70,7 @@ function startServer() {
     process.emitWarning(`SDK calls of child processes fail without an explanation: ${message}`, 'LambdaInvokeWarning')
   try {
     const options = { workerData: port, env: {}, execArgv: [] }
-    new Worker(join(__dirname, '../sdk/refusing-server.js'), options).on('error', warn).unref()
+    new threads.Worker(join(__dirname, '../sdk/refusing-server.js'), options).on('error', warn).unref()
     Atomics.wait(port, 0, 0, START_MS)
   } catch (error) {
     warn(error)
@@ -92,6 +96,9 @@ function replaceEndpoint(env) {
 // The changes that isolate a set of environment variables.
 const listChanges = env => (isOff ? {} : { ...replaceKey(env), ...SOURCES, ...replaceEndpoint(env) })
 
+// Returns a value of NODE_OPTIONS.
+const addPreload = (options = '') => (options.includes(PRELOAD) ? options : `${options} ${PRELOAD}`.trimStart())
+
 function set(env, name, value) {
   if (value === undefined) delete env[name]
   else env[name] = value
@@ -100,7 +107,11 @@ function set(env, name, value) {
 // AWS_REGION is left to sdk.js, because it follows the engine. The SDK for JavaScript does not read AWS_DEFAULT_REGION, but those of children do.
 function hideIn(env) {
   const region = env.AWS_REGION || env.AWS_DEFAULT_REGION ? {} : { AWS_DEFAULT_REGION: 'us-east-1' }
-  for (const [name, value] of Object.entries({ ...listChanges(env), ...region })) {
+  for (const [name, value] of Object.entries({
+    ...listChanges(env),
+    ...region,
+    NODE_OPTIONS: addPreload(env.NODE_OPTIONS)
+  })) {
     if (env[name] === value) continue
     displaced.set(name, { before: env[name], value })
     set(env, name, value)
@@ -134,9 +145,33 @@ function takeBack(realm, asker) {
   if (askers.delete(asker)) hide(realm)
 }
 
+// Node reads NODE_OPTIONS for a worker only if it is given its variables.
+function constructWorker(Worker, [file, options], target) {
+  const env = options?.env ?? (isInEffect() ? outside(() => ({ ...process.env })) : undefined)
+  return Reflect.construct(Worker, [file, { ...options, env }], target)
+}
+
+function register(wrappers, realm, guards, fromImport) {
+  if (realm !== globalThis) return
+  tls[HAS_PACKAGE] = true
+  fromImport.add(threads, 'Worker', Worker => new Proxy(Worker, { construct: constructWorker }))
+}
+
 const isOwnEndpoint = url => url !== undefined && url === endpoint
 
 // Whether a variable is one that isolation sets or removes.
 const isIdentityVariable = name => name in KEY || name in SOURCES || name === OWN_ENDPOINT
 
-module.exports = { begin, hide, isIdentityVariable, isInEffect, isOff, isOwnEndpoint, lend, listChanges, takeBack }
+module.exports = {
+  addPreload,
+  begin,
+  hide,
+  isIdentityVariable,
+  isInEffect,
+  isOff,
+  isOwnEndpoint,
+  lend,
+  listChanges,
+  register,
+  takeBack
+}

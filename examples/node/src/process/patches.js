@@ -45,7 +45,20 @@ function prepare(realm) {
   const fromImport = new Wrappers()
   wrappersOf.set(realm, { wrappers, guards, fromImport })
   if (realm !== globalThis) sdkHooks.forgetSandbox()
-  for (const part of [scope, random, variables, clock, readings, localTime, files, belongings, work, modules, sdkHooks])
+  for (const part of [
+    scope,
+    random,
+    variables,
+    clock,
+    readings,
+    localTime,
+    files,
+    belongings,
+    work,
+    modules,
+    sdkHooks,
+    isolation
+  ])
     part.register(wrappers, realm, guards, fromImport)
   streaming.install(realm)
   isolation.begin(realm)

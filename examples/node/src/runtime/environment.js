@@ -189,6 +189,8 @@ class Environment {
       this.note('has AWS_PROFILE, which is hidden until the test calls engine.useNetwork()')
       variables.AWS_PROFILE = undefined // the SDK ranks it above the placeholder key
     }
+    const hasOwnOptions = variables.NODE_OPTIONS !== undefined || (fn._isStrict && fn._source.folder)
+    if (isIsolated && hasOwnOptions) variables.NODE_OPTIONS = isolation.addPreload(variables.NODE_OPTIONS)
     return variables
   }
 }

@@ -4,6 +4,7 @@
 
 const USE_AWS = 'LAMBDAINVOKE_USE_AWS'
 const OWN_ENDPOINT = 'LAMBDAINVOKE_OWN_ENDPOINT' // tells a child that its AWS_ENDPOINT_URL is no emulator
+const HAS_PACKAGE = Symbol.for('lambdainvoke.isolation') // on node:tls: preload.js leaves this thread to the package
 
 // The DNS suffixes of AWS's partitions, each with its dual-stack one, and that of function URLs. A test compares them with the SDK's partition data.
 const AWS_DOMAINS = [
@@ -33,4 +34,4 @@ function findAwsHost(options) {
   return Number(options.port) === 443 && isAwsHost(hostname) ? hostname : undefined
 }
 
-module.exports = { OWN_ENDPOINT, USE_AWS, findAwsHost, isAwsHost, readTlsOptions }
+module.exports = { HAS_PACKAGE, OWN_ENDPOINT, USE_AWS, findAwsHost, isAwsHost, readTlsOptions }
