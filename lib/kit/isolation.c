@@ -50,17 +50,6 @@ static const variable without_identity[] = {
     { "AWS_USE_DUALSTACK_ENDPOINT", NULL },
 };
 
-static const char *const secret_variables[] = {
-    "AWS_BEARER_TOKEN_BEDROCK",
-    "AWS_CONTAINER_AUTHORIZATION_TOKEN",
-    "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
-};
-
-const char *li_private_secret_variable(size_t index)
-{
-    return index < sizeof secret_variables / sizeof *secret_variables ? secret_variables[index] : NULL;
-}
-
 /* Returns 0 or -1. */
 static int set_variables(const variable *all, size_t n)
 {

@@ -19,7 +19,7 @@ LI_API li_status li_private_settling_count(li_private_settling *settling, const 
  * Errors: LI_E_RECURSION; LI_E_BUSY the pending work never runs; LI_E_NOMEM. */
 LI_API li_status li_private_settling_check(li_private_settling *settling, li_error *err);
 
-/* What a package's test hears. The Python and Go packages repeat the declarations from here to li_private_secret_variable. */
+/* What a package's test hears. The Python and Go packages repeat the declarations from here to li_private_test_each_waiting. */
 enum {
     LI_PRIVATE_HEAR_NOTE,         /* a line for the timeline */
     LI_PRIVATE_HEAR_LOSS,         /* lost work, which the package prints once for each key */
@@ -37,9 +37,6 @@ LI_API void li_private_test_find_expired(li_engine *engine);
  * function is "" for the engine's own work. */
 typedef void (*li_private_waiting)(void *user, const char *function, const char *what, int32_t is_pending);
 LI_API void li_private_test_each_waiting(li_engine *engine, li_private_waiting each, void *user);
-
-/* The environment variables that give access to AWS without a key, and that handlers do not get. NULL follows the last. */
-LI_API const char *li_private_secret_variable(size_t index);
 
 /* What liblambdainvoke-template adds to a test. close is called before the engine is freed, and free after it. */
 struct li_http_occurrence;
