@@ -121,7 +121,7 @@ def check(case: Case, language: str, world: World, home: Path, complain: Callabl
         complain(f"the identity was used, or AWS was reached: {world.seen_by_aws}")
     if "HTTPS_PROXY" in case.variables and language != "Node.js" and world.seen_by_proxy != ["other.example:443"]:
         complain(f"the proxy has seen {world.seen_by_proxy}")  # Node.js ignores that variable
-    if ("must be 1 or 0" in output) != ("LAMBDAINVOKE_USE_AWS" in case.variables):
+    if ("LAMBDAINVOKE_USE_AWS must be 1" in output) != ("LAMBDAINVOKE_USE_AWS" in case.variables):
         complain("the value of the switch is misjudged")
     return output
 

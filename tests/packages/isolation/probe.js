@@ -4,6 +4,7 @@
 
 const { execSync } = require('node:child_process')
 const { once } = require('node:events')
+const { writeSync } = require('node:fs')
 const { Worker, isMainThread } = require('node:worker_threads')
 const { SQS } = require('@aws-sdk/client-sqs')
 
@@ -17,7 +18,7 @@ async function probe(place) {
   } catch (error) {
     result = error.message
   }
-  process.stdout.write(`probe ${place} ${key} ${result.replaceAll('\n', ' ')}\n`)
+  writeSync(1, `probe ${place} ${key} ${result.replaceAll('\n', ' ')}\n`) // the engine captures a handler's console
 }
 
 async function main() {
