@@ -47,7 +47,7 @@ typedef struct li_amqp_options {
 LI_API li_status li_amqp_options_init(li_amqp_options *options, size_t size);
 
 /* Create the event source of a queue, for li_mapping_spec.source. It connects only when its mapping is created and
- * enabled.
+ * enabled. li_consume refuses it, and takes li_part_amqp() instead.
  *   options  borrowed for the call
  *   source   receives the source
  * Errors: LI_E_VALIDATION the host, queue or port is invalid; LI_E_NOMEM. Threads: any. Spec: ESM-130..133, 300..302. */

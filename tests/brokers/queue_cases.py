@@ -17,7 +17,7 @@ import traceback
 import uuid
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "integration"))
+sys.path[:0] = [str(HERE.parent / "integration"), str(HERE.parent)]
 sys.path.append("/usr/lib/python3/dist-packages")       # the brokers' clients are Debian's
 sys.modules["OpenSSL"] = None                           # optional for pymongo; Debian's does not fit the venv's cryptography
 import boto3

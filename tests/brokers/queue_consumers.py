@@ -17,6 +17,7 @@ import traceback
 
 import boto3
 import pika
+from drill.proxy import Proxy
 from harness import ServerProcess, wait_until
 
 QUEUE_DEAD_LETTERS, IN_ORDER, DECLARE = 2, 4, 8
@@ -398,6 +399,21 @@ def restarts_lose_nothing(rabbit, word, dead_letters):
     assert moved == set(bodies)
 
 
+def a_stop_waits_for_slow_moves(rabbit):
+    """The moves take longer than a dead letter may wait for its turn, and the process is stopped after the first. No delivery is left."""
+    bodies = numbered("poison", 100)
+    rabbit.fill("slow", bodies, queue_type="quorum", delivery_limit=20)
+    for _ in range(20):
+        with rabbit.channel() as channel:
+            for _ in bodies:
+                wait_until("a message", lambda c=channel: c.basic_get("slow")[0])
+    link = Proxy(int(rabbit.env["RABBITMQ_PORT"]))
+    link.delay_s = 0.2
+    with Consumer(f"amqp://test:test@{link.address}", 8, "slow", "", prefetch=100) as consumer:
+        consumer.wait_for_log("is a dead letter")
+    assert drain(rabbit, "slow-dead") == set(bodies)
+
+
 def consume_overdue(rabbit, queue, body):
     """The consumer's login has the queue's name, and may declare nothing."""
     rabbit.fill(queue, [body], queue_type="quorum", delivery_limit=20)
@@ -449,7 +465,7 @@ def rabbitmq_limits(env):
     rabbit = Rabbit(env)
     side_by_side([(restarts_lose_nothing, rabbit, "poison", ""), (restarts_lose_nothing, rabbit, "poison", "absent"),
                   (restarts_lose_nothing, rabbit, "crash", ""), (restarts_lose_nothing, rabbit, "crash", "named"),
-                  (a_refused_move_prevents_a_new_subscription, rabbit),
+                  (a_stop_waits_for_slow_moves, rabbit), (a_refused_move_prevents_a_new_subscription, rabbit),
                   (an_overdue_message_waits_without_a_queue, rabbit), (queue_dead_letters_needs_no_exchange, rabbit)])
     a_huge_message_is_not_rejected(rabbit)
 

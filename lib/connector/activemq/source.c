@@ -286,12 +286,13 @@ static li_status activemq_encode(void *self, const li_item *const *items, size_t
 
 /* ---- how it is made */
 
-static const li_source_ops ops = {
-    LII_BROKER_METHODS,        .name = "activemq",          .lanes = lii_broker_lanes,
-    .fetch = activemq_fetch,   .encode = activemq_encode,   .read = activemq_read_record,
-    .settle = activemq_settle, .release = activemq_release, .next_ready_ms = activemq_next_ready_ms,
-    .stop = activemq_stop,     .close = activemq_close,     .free = activemq_free
-};
+static const li_source_ops ops = { LII_BROKER_METHODS,           .open = lii_broker_open,
+                                   .name = "activemq",           .lanes = lii_broker_lanes,
+                                   .fetch = activemq_fetch,      .encode = activemq_encode,
+                                   .read = activemq_read_record, .settle = activemq_settle,
+                                   .release = activemq_release,  .next_ready_ms = activemq_next_ready_ms,
+                                   .stop = activemq_stop,        .close = activemq_close,
+                                   .free = activemq_free };
 
 li_status li_activemq_options_init(li_activemq_options *options, size_t size)
 {

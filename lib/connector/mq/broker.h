@@ -72,7 +72,7 @@ li_status lii_broker_view(void *self, const li_item *item, const li_writer *out,
 extern const li_source_data lii_broker_data;
 extern const li_source_traits lii_broker_traits;
 #define LII_BROKER_METHODS                                                                                                        \
-    .size = sizeof(li_source_ops), .version = 1, .caps = LI_SOURCE_REVOKES | LI_SOURCE_OWN_POSITION | LI_SOURCE_DATES, .open = lii_broker_open,     \
+    .size = sizeof(li_source_ops), .version = 1, .caps = LI_SOURCE_REVOKES | LI_SOURCE_OWN_POSITION | LI_SOURCE_DATES,     \
     .start = lii_start_nothing, .encoded_size = lii_broker_encoded_size, .data = &lii_broker_data,      \
     .view = lii_broker_view, .traits = &lii_broker_traits
 

@@ -417,10 +417,13 @@ static lii_record_past recall(const li_item *item)
     return (lii_record_past){ .interruptions = m->n_deliveries, .is_overdue = lii_rabbit_is_overdue(m->n_deliveries) };
 }
 
+/* A held consumer fetches only the messages that this counts, so those in the socket must count too. */
 static size_t count_overdue(void *self)
 {
-    const lii_rabbit *r = self;
+    lii_rabbit *r = self;
 
+    if (r->is_held)
+        lii_rabbit_read(r);
     return r->n_overdue;
 }
 
@@ -453,6 +456,13 @@ void lii_rabbit_follow_pause(lii_rabbit *r)
     for (const lii_rabbit_message *m = r->first; m; m = m->next)
         requeue(r, m->tag);
     lii_rabbit_drop_all(r);
+}
+
+static void set_held(void *self, int is_held)
+{
+    lii_rabbit *r = self;
+
+    r->is_held = is_held;
 }
 
 static void set_paused(void *self, int is_paused)
@@ -520,6 +530,7 @@ static int has_settled(void *self)
 static const lii_consumer_ops consumer_ops = { .hold_most_ms = CONSUMER_TIMEOUT_MS,
                                                .recall = recall,
                                                .name = lii_rabbit_name,
+                                               .set_held = set_held,
                                                .set_paused = set_paused,
                                                .is_full = delivers_no_more,
                                                .limit = limit,
@@ -600,6 +611,7 @@ li_status lii_rabbit_consumer_open(li_engine *engine, li_part_consumer *c, li_er
         return status;
     }
     snprintf(c->source_arn, sizeof c->source_arn, "%s", ((const lii_broker *)source.self)->arn);
+    ((lii_rabbit *)source.self)->moves_overdue = 1;
     c->source = source;
     c->internal = &consumer_ops;
     return LI_OK;

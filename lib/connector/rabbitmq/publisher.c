@@ -270,13 +270,21 @@ static void finish_letter(const publisher *p, letter *l, li_status status, const
     lii_free(&p->link->broker.allocator, l);
 }
 
+/* An overdue message may not get another turn, so it waits for as long as the broker confirms the letters before it. */
+static int has_waited_too_long(publisher *p, const letter *l)
+{
+    if (real_now_ms(p) < l->until_ms)
+        return 0;
+    return p->status != LI_OK || !lii_rabbit_letter_is_overdue(l->record);
+}
+
 static void send_letter(publisher *p, letter *l)
 {
     if (atomic_load(&p->link->is_closing)) {
         finish_letter(p, l, LI_E_CLOSED, "the consumer has stopped");
         return;
     }
-    if (real_now_ms(p) < l->until_ms)
+    if (!has_waited_too_long(p, l))
         publish(p, l->record);
     else if (p->status == LI_OK)
         set_result(p, LI_E_BUSY, "dead letters arrive faster than the broker confirms them");

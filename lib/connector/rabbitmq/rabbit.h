@@ -105,6 +105,8 @@ typedef struct lii_rabbit {
     lii_rabbit_message *first, **last;           /* whole ones */
     lii_rabbit_message *overdue, **last_overdue; /* whole ones of a consumer, which are fetched first */
     size_t n_overdue;
+    int32_t is_held;               /* its consumer is paused or stopping, so a fetch subscribes no further */
+    int32_t moves_overdue;         /* the part has opened it for a consumer */
     lii_rabbit_message **gap;      /* n_back > 0: in front of what crossed them on the line */
     size_t n_out;                  /* that the broker waits for an answer about */
     size_t n_fetched;              /* those of them that the mapping has */

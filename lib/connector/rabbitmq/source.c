@@ -164,7 +164,7 @@ static li_status rabbit_fetch(void *self, const li_source_lane *lane, uint64_t w
     lii_rabbit_depth_request(r);
     if (r->broker.state != LII_BROKER_OPEN)
         return LI_OK;
-    if (r->broker.is_consumer)
+    if (r->broker.is_consumer && !r->is_held)
         lii_rabbit_consumer_prepare(r, fetch);
     if (r->broker.return_ms == 0)
         fill(r, fetch);
@@ -314,7 +314,22 @@ static li_status rabbit_encode(void *self, const li_item *const *items, size_t n
 
 /* ---- how it is made */
 
+/* A consumer gets the destination for overdue messages only from the part. */
+static li_status rabbit_open(void *self, const li_source_host *host, li_error *err)
+{
+    const lii_rabbit *r = self;
+    li_status status = lii_broker_open(self, host, err);
+
+    if (status != LI_OK || !r->broker.is_consumer || r->moves_overdue)
+        return status;
+    return lii_error(
+        err, LI_E_INVALID, LI_DETAIL_MAPPING_SOURCE, "source",
+        "with a source of li_amqp_source_new, restarts could make the broker delete a consumer's messages; "
+        "pass li_part_amqp() and the broker's URI instead");
+}
+
 static const li_source_ops ops = { LII_BROKER_METHODS,
+                                   .open = rabbit_open,
                                    .name = "rabbitmq",
                                    .lanes = rabbit_lanes,
                                    .fetch = rabbit_fetch,

@@ -101,7 +101,7 @@ struct lii_consumer {
     uint32_t n_letters;  /* dead letters that are out */
     uint32_t n_accepted; /* how many tasks may be out until refused_ms */
     uint64_t refused_ms;
-    uint64_t letter_ms; /* when the newest dead letter was handed out */
+    uint64_t letter_ms; /* when the newest dead letter was handed out, or an overdue record has moved */
     uint64_t result_ms; /* when a turn last got a result, or filled the empty queue */
     uint64_t extend_ms; /* when visibility timeouts are next extended */
     uint64_t finish_ms; /* when the finished records of running batches are next acknowledged; 0: none runs */

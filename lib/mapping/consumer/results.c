@@ -109,6 +109,8 @@ static void take_dead_letter(lii_consumer *c, lii_task *task, tally *t)
         lii_task_keep_letter(c, task, task->result.error, t->now_ms);
         return;
     }
+    if (task->plan.is_overdue) /* the next process would use a delivery of the others, so a shutdown goes on waiting */
+        c->letter_ms = t->now_ms;
     lii_task_count_letter(c, task);
     finish_task(c->poller, task, t);
 }

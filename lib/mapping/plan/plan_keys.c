@@ -544,7 +544,7 @@ static int hand_out_overdue(lii_plan *p, lii_plan_partition *partition, uint64_t
 }
 
 /* Each end of the process brings an overdue record closer to its deletion. So it is fetched and handed out even when the
- * calls have no room. It is fetched singly, because a larger fetch would raise its source's prefetch. */
+ * calls have no room, or the consumer stops. It is fetched singly, because a larger fetch would raise its source's prefetch. */
 static int next_overdue(lii_plan *p, lii_plan_partition *partition, uint64_t now_ms, lii_action *a)
 {
     lii_plan_task *t = partition->tasks.ready;
@@ -596,6 +596,8 @@ int lii_keyed_wind_down(lii_plan *p, lii_plan_partition *partition, uint64_t now
 {
     lii_plan_task *last = NULL;
 
+    if (p->may_finish && partition->lost_ms == UINT64_MAX && next_overdue(p, partition, now_ms, a))
+        return 1;
     lii_batches_offer(p, partition, 0);
     if (partition->lost_ms > now_ms && lii_keyed_must_finish(p, partition)) {
         if (!has_room(p, partition))

@@ -914,11 +914,16 @@ START_TEST(test_the_prefetch_of_a_consumer_grows_only_with_its_held_messages)
     li_fetch fetches[N];
     li_item items[N];
     const li_item *item;
+    char where[40];
+    li_part_consumer c = { .size = sizeof c, .where = where, .name = "orders" };
 
     rabbit_start(&alone.rabbit, N);
     heard_new(&alone.h);
     alone.h.host.is_consumer = 1;
-    alone.source = source_at(alone.rabbit.port);
+    snprintf(where, sizeof where, "amqp://127.0.0.1:%d", alone.rabbit.port);
+    ck_assert_int_eq(li_part_amqp()->open_consumer(NULL, &c, NULL), LI_OK);
+    c.destination.ops->free(c.destination.self);
+    alone.source = &c.source;
     ck_assert_int_eq(alone.source->ops->open(alone.source->self, &alone.h.host, NULL), LI_OK);
     for (int i = 0; i < N; i++) {
         item = fetch_one(&fetches[i], &items[i]);
@@ -1236,6 +1241,68 @@ START_TEST(test_a_message_moves_at_its_15th_delivery_before_any_other_runs)
 }
 END_TEST
 
+static size_t write_overdue_count(char *out, size_t size, int index)
+{
+    (void)index;
+    return write_high_count(out, size, 4);
+}
+
+static li_status take_overdue_at_stop(void *engine, const li_batch_record *record, const char *error)
+{
+    li_status status = take_overdue(NULL, record, error);
+
+    WAIT_UNTIL(li_engine_is_stopping(engine));
+    return status;
+}
+
+static int has_delivered(uint64_t n)
+{
+    int has;
+
+    pthread_mutex_lock(&alone.rabbit.lock);
+    has = alone.rabbit.last_tag >= n;
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    return has;
+}
+
+START_TEST(test_a_stop_moves_the_overdue_messages_first)
+{
+    enum { N = 8 };
+    li_consume_options o = { .size = sizeof o, .on_dead_letter = take_overdue_at_stop, .prefetch = N };
+    li_engine *engine;
+    char where[40];
+
+    start_with_overdue_messages(N, where);
+    pthread_mutex_lock(&alone.rabbit.lock);
+    alone.rabbit.write_properties = write_overdue_count;
+    pthread_mutex_unlock(&alone.rabbit.lock);
+    ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_start(engine, 1, NULL), LI_OK);
+    o.user = engine;
+    ck_assert_int_eq(li_consume(engine, li_part_amqp(), where, "orders", handle_after_letters, &o, NULL, NULL), LI_OK);
+    WAIT_UNTIL(atomic_load(&n_letters) > 0);
+    WAIT_UNTIL(has_delivered(N));
+    ck_assert_int_eq(li_engine_stop(engine, 60000, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+    rabbit_stop(&alone.rabbit);
+    for (int i = 0; i < N; i++)
+        ck_assert(alone.rabbit.messages[i].is_acked);
+}
+END_TEST
+
+START_TEST(test_a_consumer_refuses_a_source_that_cannot_move_messages)
+{
+    li_consume_options o = { .size = sizeof o, .source = *source_at(1) };
+    li_error err = LI_ERROR_INIT;
+    li_engine *engine;
+
+    ck_assert_int_eq(li_engine_new(&engine, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_consume(engine, NULL, NULL, "orders", handle_after_letters, &o, NULL, &err), LI_E_INVALID);
+    check_contains(err.text, "pass li_part_amqp()");
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+}
+END_TEST
+
 static atomic_int n_warnings;
 
 static void count_lost_letters(void *self, int32_t level, const char *text, size_t len)
@@ -1526,6 +1593,8 @@ Suite *suite_amqp(void)
     tcase_add_test(t, test_a_limit_returns_the_extra_prefetch);
     tcase_add_test(t, test_a_message_has_a_lasting_name_and_only_its_own_deliveries);
     tcase_add_loop_test(t, test_a_message_moves_at_its_15th_delivery_before_any_other_runs, 0, 4);
+    tcase_add_test(t, test_a_stop_moves_the_overdue_messages_first);
+    tcase_add_test(t, test_a_consumer_refuses_a_source_that_cannot_move_messages);
     tcase_add_loop_test(t, test_a_refused_move_prevents_a_new_subscription, 0, 4);
     tcase_add_test(t, test_a_destination_names_its_queue_and_its_consumer);
     tcase_add_test(t, test_an_explicit_prefetch_is_exact_and_ends_the_wait_of_a_batch);
