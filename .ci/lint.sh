@@ -86,6 +86,7 @@ c='' plain='' python='' packages='' javascript=''
 for file in "$@"; do
     [ -f "$file" ] || { echo "$file is not a file; give its path from the project's top folder" >&2; exit 2; }
     case $file in
+        tests/packages/isolation/*.cc) [ ! -d "$VENV/aws-sdk-cpp" ] || c="$c $file" ;; # only `make all-deps` has that SDK
         *.c | *.cc | *.h) c="$c $file" ;;
         *.py) python="$python $file" ;;
         examples/node/*.js | examples/node/*.mjs) javascript="$javascript $file" ;;

@@ -32,7 +32,7 @@ for language in $languages; do
     C++)
         sdk=$venv/aws-sdk-cpp
         [ -d "$sdk/include/aws/sqs" ] || lacks 'the AWS SDK for C++'
-        ${CXX:-c++} -std=c++17 -Wall -Wextra -Werror -pthread -isystem "$sdk/include" "$here/probe.cc" -o "$tmp/probe-cc" $library \
+        ${CXX:-c++} -std=c++17 -Wall -Wextra -Werror -pthread -isystem "$sdk/include" "$here/sdk_probe.cc" -o "$tmp/probe-cc" $library \
             -L"$sdk/lib" -Wl,-rpath,"$sdk/lib" -laws-cpp-sdk-sqs -laws-cpp-sdk-core -laws-crt-cpp ;;
     esac
 done

@@ -1,4 +1,4 @@
-/* probe.cc - the probe of cases.py in C++, with the AWS SDK. As in a main of GoogleTest, that starts before the first test. */
+/* sdk_probe.cc - the probe of cases.py in C++, with the AWS SDK. As in a main of GoogleTest, that starts before the first test. */
 #include <lambdainvoke/test.hpp>
 
 #include <aws/core/Aws.h>
