@@ -80,11 +80,6 @@ li_status lii_packages_put(const li_store *store, const char *name, const char *
     return write_package_info(store, &info, err);
 }
 
-static void add_chunk(void *user, const char *data, size_t len)
-{
-    lii_buf_add(user, data, len);
-}
-
 li_status lii_packages_get(const li_store *store, const char *name, lii_buf *out)
 {
     size_t before = out->len;
@@ -95,7 +90,7 @@ li_status lii_packages_get(const li_store *store, const char *name, lii_buf *out
 
     for (at = 0; status == LI_OK && at < info.size; at += PACKAGE_CHUNK)
         status = store->ops->get(store->self, lii_slice(chunk_table, LI_Z), lii_slice(chunk_key(name, at, key), LI_Z),
-                                 add_chunk, out);
+                                 lii_buf_collect, out);
     if (status == LI_OK)
         status = out->status;
     if (status == LI_OK && out->len - before != info.size)

@@ -70,6 +70,16 @@ li_status lii_buf_add(lii_buf *buf, const void *data, size_t len)
     return buf->status;
 }
 
+void lii_buf_collect(void *buf, const char *data, size_t len)
+{
+    lii_buf_add(buf, data, len);
+}
+
+li_status lii_write_to_buf(void *buf, const char *data, size_t len)
+{
+    return lii_buf_add(buf, data, len);
+}
+
 li_status lii_buf_add_z(lii_buf *buf, const char *text)
 {
     return lii_buf_add(buf, text, text ? strlen(text) : 0);

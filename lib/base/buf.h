@@ -26,6 +26,10 @@ li_status lii_buf_add_i64(lii_buf *buf, int64_t number);
 li_status lii_buf_addf(lii_buf *buf, const char *format, ...) __attribute__((format(printf, 2, 3)));
 char *lii_buf_take(lii_buf *buf, size_t *len);    /* the block, now the caller's; the buffer is empty; NULL if none */
 
+/* Callbacks that append to the buffer in their first argument. The second has the type of li_writer.write. */
+void lii_buf_collect(void *buf, const char *data, size_t len);
+li_status lii_write_to_buf(void *buf, const char *data, size_t len);
+
 /* Empty, no error, memory kept. */
 static inline void lii_buf_clear(lii_buf *buf)
 {

@@ -8,11 +8,6 @@
 
 static const char prefix[] = "PROBLEM: ";
 
-li_status lii_write_to_buf(void *buf, const char *data, size_t len)
-{
-    return lii_buf_add(buf, data, len);
-}
-
 void lii_mapping_measure(const li_mapping *m, const char *metric, uint64_t value)
 {
     if (value > 0)

@@ -298,7 +298,6 @@ static inline int lii_batch_has_failure(const lii_polled_batch *batch)
 }
 
 /* ---- host.c */
-li_status lii_write_to_buf(void *buf, const char *data, size_t len); /* a li_writer.write */
 void lii_mapping_measure(const li_mapping *mapping, const char *metric, uint64_t value);
 /* a metric of the group EventCount (ESM-243) */
 void lii_poller_count(const lii_poller *poller, const char *metric, uint64_t n);

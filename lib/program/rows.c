@@ -87,15 +87,10 @@ li_status lii_rows_read(lii_rows *rows, const char *table, li_error *err)
                           err);
 }
 
-static void copy_stored_value(void *text, const char *data, size_t len)
-{
-    lii_buf_add(text, data, len);
-}
-
 li_status lii_rows_get(lii_rows *rows, const char *table, li_slice key, li_error *err)
 {
     li_status status =
-        lii_store_get(rows->engine, lii_slice(table, LI_Z), key, copy_stored_value, lii_rows_add(rows, "", key));
+        lii_store_get(rows->engine, lii_slice(table, LI_Z), key, lii_buf_collect, lii_rows_add(rows, "", key));
 
     return status == LI_E_NOT_FOUND || status == LI_E_CORRUPT ? LI_OK : finish_reading(rows, table, status, err);
 }

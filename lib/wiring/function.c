@@ -33,7 +33,7 @@ static li_status add_with_twin(li_engine *engine, const char *declared, const ch
     if (status == LI_OK)
         status = li_function_describe(engine, declared, LI_Z, NULL, 0, &info, err);
     if (status == LI_OK)
-        status = li_function_get_attributes(engine, declared, LI_Z, NULL, 0, lii_keep_attributes, &attributes, err);
+        status = li_function_get_attributes(engine, declared, LI_Z, NULL, 0, lii_buf_collect, &attributes, err);
     if (attributes.status != LI_OK)
         status = lii_no_memory(err, "a function");
     spec->timeout_ms = info.timeout_ms;

@@ -127,11 +127,6 @@ li_status lii_option_put_variable(li_engine *engine, lii_option option, lii_buf 
     return status;
 }
 
-void lii_keep_attributes(void *attributes, const char *json, size_t len)
-{
-    lii_buf_add(attributes, json, len);
-}
-
 static li_status write_variable_option(li_engine *engine, const lii_option *option, li_error *err)
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
@@ -139,7 +134,7 @@ static li_status write_variable_option(li_engine *engine, const lii_option *opti
     li_status status;
 
     lii_buf_init(&attributes, lii_engine_allocator(engine));
-    status = li_function_get_attributes(engine, option->function, LI_Z, NULL, 0, lii_keep_attributes, &attributes, err);
+    status = li_function_get_attributes(engine, option->function, LI_Z, NULL, 0, lii_buf_collect, &attributes, err);
     if (status == LI_OK && lii_option_put_variable(engine, *option, &attributes) != LI_OK)
         status = lii_no_memory(err, "an environment variable");
     spec.name = li_z(option->function);

@@ -21,8 +21,7 @@ static li_status copy_stored_value(own_settings *own, const lii_option *option)
         lii_function_describe(own->engine, own->function, LI_Z, NULL, 0, &info, NULL);
         own->timeout_ms = info.timeout_ms;
     } else if (own->attributes.len == 0) {
-        li_function_get_attributes(own->engine, own->function, LI_Z, NULL, 0, lii_keep_attributes, &own->attributes,
-                                   NULL);
+        li_function_get_attributes(own->engine, own->function, LI_Z, NULL, 0, lii_buf_collect, &own->attributes, NULL);
     }
     return own->attributes.status;
 }

@@ -52,8 +52,7 @@ li_status lii_option_write(li_engine *engine, const lii_option *option, li_error
 /* Changes the members that config sets, and creates the function's event invoke config if it has none. */
 li_status lii_event_config_merge(li_engine *engine, const char *function, const li_event_config *config, li_error *err);
 li_status lii_option_reset(li_engine *engine, const lii_option *option,
-                           li_error *err);                         /* to the registration's value */
-void lii_keep_attributes(void *buf, const char *json, size_t len); /* for li_function_get_attributes */
+                           li_error *err); /* to the registration's value */
 /* Changes one variable in a function's attributes. An option without a text gets the registration's value. */
 li_status lii_option_put_variable(li_engine *engine, lii_option option, lii_buf *attributes);
 

@@ -18,11 +18,6 @@ typedef struct writer {
     int with_idle;               /* functions and mappings that have done nothing are listed too */
 } writer;
 
-static void add_text(void *user, const char *text, size_t len)
-{
-    lii_buf_add(user, text, len);
-}
-
 /* In seconds, of which one has so many; no %f, whose point depends on the locale. */
 static void add_seconds(lii_buf *out, uint64_t value, uint64_t second)
 {
@@ -130,7 +125,7 @@ static void get_metrics(lii_request *request)
         return;
     }
     w.with_idle = strcmp(functions, "all") == 0;
-    status = (w.with_idle ? li_metrics_text : li_metrics_text_active)(request->engine, add_text, &request->out);
+    status = (w.with_idle ? li_metrics_text : li_metrics_text_active)(request->engine, lii_buf_collect, &request->out);
     if (status != LI_OK) {
         lii_reply_status(request, status, NULL);
         return;

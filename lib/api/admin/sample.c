@@ -79,11 +79,6 @@ static int read_values(li_slice query, lii_buf *texts, li_sample_value *values)
     return n;
 }
 
-static void write_event(void *user, const char *data, size_t len)
-{
-    lii_buf_add(user, data, len);
-}
-
 static void make_sample(lii_request *request)
 {
     li_slice service = request->parts[0];
@@ -103,7 +98,7 @@ static void make_sample(lii_request *request)
         return;
     }
     status = li_event_sample(NULL, service.ptr, service.len, event.ptr, event.len, n ? values : NULL, (size_t)n,
-                             write_event, &request->out, &err);
+                             lii_buf_collect, &request->out, &err);
     lii_buf_fini(&texts);
     if (status == LI_E_NOT_FOUND)
         lii_reply_error(request, 404, "ResourceNotFoundException", "User", "%s", err.text);

@@ -181,15 +181,10 @@ static void get_trigger(lii_request *request)
     reply_trigger(request, request->parts[0].ptr, 200);
 }
 
-static void write_form(void *user, const char *data, size_t len)
-{
-    lii_buf_add(user, data, len);
-}
-
 static void get_trigger_kinds(lii_request *request)
 {
     li_error err = LI_ERROR_INIT;
-    li_status status = li_trigger_kind_form(request->engine, request->n_parts ? request->parts[0].ptr : NULL, LI_Z, write_form,
+    li_status status = li_trigger_kind_form(request->engine, request->n_parts ? request->parts[0].ptr : NULL, LI_Z, lii_buf_collect,
                                             &request->out, &err);
 
     if (status != LI_OK)
@@ -282,7 +277,7 @@ static void preview_trigger(lii_request *request)
         return;
     sample = lii_json_get(lii_json_root(request->given.body.ptr, request->given.body.len), "Sample", LI_Z);
     text = sample.type == LII_JSON_STRING ? lii_body_text(body, "Sample") : lii_slice(sample.ptr, sample.len);
-    status = li_trigger_preview(request->engine, &spec, text.ptr, text.len, write_form, &request->out, &err);
+    status = li_trigger_preview(request->engine, &spec, text.ptr, text.len, lii_buf_collect, &request->out, &err);
     cJSON_Delete(body);
     if (status != LI_OK)
         lii_reply_plain(request, status, &err);

@@ -210,11 +210,6 @@ static int must_read_again(lii_aws_shard *shard, lii_json_value records)
     return shard->is_read_again;
 }
 
-static li_status add_to_list(void *list, const char *data, size_t len)
-{
-    return lii_buf_add(list, data, len);
-}
-
 /* The shard also advances past the records that are left out. */
 static lii_shards_answer *read_corrected(lii_aws_shard *shard, lii_json_value records)
 {
@@ -222,7 +217,7 @@ static lii_shards_answer *read_corrected(lii_aws_shard *shard, lii_json_value re
     lii_json_value sequence = lii_json_get(last, "SequenceNumber", LI_Z);
     lii_shards_answer *a = NULL;
     lii_buf list;
-    const li_writer writer = { add_to_list, &list };
+    const li_writer writer = { lii_write_to_buf, &list };
 
     lii_buf_init(&list, shard->source->allocator);
     shard->trouble = li_private_moto_correct_records(records.ptr, records.len, &writer);

@@ -242,11 +242,6 @@ static li_status change_alias_locked(row_change *c)
     return LI_OK;
 }
 
-static void copy_value(void *buf, const char *data, size_t len)
-{
-    lii_buf_add(buf, data, len);
-}
-
 /* The provisioned concurrency of an alias moves with it, but its row does not change. */
 static li_status provision_again(li_engine *engine, li_slice key)
 {
@@ -255,7 +250,7 @@ static li_status provision_again(li_engine *engine, li_slice key)
     lii_buf value;
 
     lii_buf_init(&value, &engine->allocator);
-    status = lii_store_get(engine, row.table, key, copy_value, &value);
+    status = lii_store_get(engine, row.table, key, lii_buf_collect, &value);
     row.value = lii_piece(value.data, value.len);
     if (status == LI_OK)
         status = value.status == LI_OK ? lii_provisioned_follow(engine, &row) : value.status;

@@ -82,11 +82,6 @@ li_status record_read_row(const generation *g, const char *key, char **saved, li
     return status;
 }
 
-static li_status write_to_buffer(void *buffer, const char *data, size_t len)
-{
-    return lii_buf_add(buffer, data, len);
-}
-
 li_status record_write_row(const generation *g, const char *key, li_slice text, li_error *err)
 {
     li_store_change row = { .table = record_table, .key = { key, strlen(key) }, .value = text };
@@ -139,7 +134,7 @@ li_status record_save(const project *proj, const generation *g, li_error *err)
     if (!context->is_shared && !context->options.data)
         return LI_OK;
     lii_buf_init(&text, &lii_malloc_allocator);
-    status = li_stack_save(g->stack, &(li_writer){ write_to_buffer, &text });
+    status = li_stack_save(g->stack, &(li_writer){ lii_write_to_buf, &text });
     if (status != LI_OK)
         snprintf(err->text, sizeof err->text, "cannot store what the template creates: %s", li_strerror(status));
     else if (context->is_shared)

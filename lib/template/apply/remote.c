@@ -2,18 +2,13 @@
  * calls it. */
 #include "template/apply/apply.h"
 
-static li_status collect(void *self, const char *data, size_t len)
-{
-    return lii_buf_add(self, data, len);
-}
-
 li_status lii_apply_call_service(lii_apply *a, const char *service, const char *operation, const cJSON *input,
                                  cJSON **output)
 {
     li_status status = LI_E_NOTSUP;
     li_error err = LI_ERROR_INIT;
     lii_buf response;
-    const li_writer writer = { collect, &response };
+    const li_writer writer = { lii_write_to_buf, &response };
     char *text = NULL;
 
     *output = NULL;

@@ -122,15 +122,10 @@ static li_status write_read_message(const char *path, const li_test_options *opt
     return lii_buf_add_byte(out, '\0');
 }
 
-static li_status append_reply(void *reply, const char *data, size_t len)
-{
-    return lii_buf_add(reply, data, len);
-}
-
 static li_status read_and_apply(li_engine *test, li_private_bridge *bridge, const char *message, li_error *err)
 {
     lii_buf reply;
-    const li_writer writer = { append_reply, &reply };
+    const li_writer writer = { lii_write_to_buf, &reply };
     li_status status;
 
     lii_buf_init(&reply, &lii_malloc_allocator);

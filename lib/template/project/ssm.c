@@ -3,11 +3,6 @@
 #include "base/error.h"
 #include "template/project/project.h"
 
-static li_status collect_response(void *buffer, const char *data, size_t len)
-{
-    return lii_buf_add(buffer, data, len);
-}
-
 static li_status copy_value(const lii_buf *response, char **value, li_error *err)
 {
     cJSON *output;
@@ -27,7 +22,7 @@ static li_status copy_value(const lii_buf *response, char **value, li_error *err
 li_status li_private_ssm_read(li_private_service service, void *user, const char *name, char **value, li_error *err)
 {
     lii_buf response;
-    const li_writer writer = { collect_response, &response };
+    const li_writer writer = { lii_write_to_buf, &response };
     char input[2100];
     li_status status;
 
