@@ -243,14 +243,12 @@ static int replay(const request *r)
     lii_buf_fini(&history);
     if (status != CLI_OK)
         return status;
-    if (lii_json_check(reply.body, reply.body_len, LII_JSON_DEPTH, NULL) == 0) {
-        difference = cli_member(lii_json_root(reply.body, reply.body_len), "Difference");
-        if (difference.type == LII_JSON_STRING) {
-            len = lii_json_text(difference, text, sizeof text - 1);
-            text[len < sizeof text ? len : sizeof text - 1] = '\0';
-            cli_tame(text);
-            status = cli_fail("durable", "%s", text);
-        }
+    difference = cli_member(lii_json_parse(reply.body, reply.body_len), "Difference");
+    if (difference.type == LII_JSON_STRING) {
+        len = lii_json_text(difference, text, sizeof text - 1);
+        text[len < sizeof text ? len : sizeof text - 1] = '\0';
+        cli_tame(text);
+        status = cli_fail("durable", "%s", text);
     } else {
         status = cli_fail("durable", "the server's response is not JSON; check that --endpoint names a lambdainvoked");
     }

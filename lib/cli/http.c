@@ -253,14 +253,10 @@ static void add_signature_advice(const cli_reply *reply, char *text, size_t size
 
 void cli_http_message(const cli_reply *reply, char *text, size_t size)
 {
-    lii_json_value root, message;
-    size_t n = 0;
+    lii_json_value root = lii_json_parse(reply->body, reply->body_len);
+    lii_json_value message = lii_json_get(root, "message", LI_Z);
+    size_t n = lii_json_text(message.type ? message : lii_json_get(root, "Message", LI_Z), text, size - 1);
 
-    if (lii_json_check(reply->body, reply->body_len, LII_JSON_DEPTH, NULL) == 0) {
-        root = lii_json_root(reply->body, reply->body_len);
-        message = lii_json_get(root, "message", LI_Z);
-        n = lii_json_text(message.type ? message : lii_json_get(root, "Message", LI_Z), text, size - 1);
-    }
     text[n < size ? n : size - 1] = '\0';
     add_signature_advice(reply, text, size);
 }

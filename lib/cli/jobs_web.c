@@ -170,8 +170,7 @@ static int is_retry_all(const page_body *body)
 {
     char op[16];
 
-    return lii_json_check(body->text, body->len, LII_JSON_DEPTH, NULL) == 0 &&
-           strcmp(jobs_text(lii_json_root(body->text, body->len), "op", op, sizeof op), "retry-all") == 0;
+    return strcmp(jobs_text(lii_json_parse(body->text, body->len), "op", op, sizeof op), "retry-all") == 0;
 }
 
 static enum MHD_Result pass_on(page_server *s, struct MHD_Connection *connection, page_body *body)

@@ -700,13 +700,12 @@ static li_status read_control_member(control_request *r, lii_json_value key, lii
 static li_status read_control_request(control_request *r, const char *text, size_t len)
 {
     li_status status = LI_OK;
+    lii_json_value root = lii_json_parse(text, len);
     lii_json_value value;
-    lii_json_value root;
     lii_json_value key;
 
-    if (lii_json_check(text, len, LII_JSON_DEPTH, NULL) != 0 || lii_json_root(text, len).type != LII_JSON_OBJECT)
+    if (root.type != LII_JSON_OBJECT)
         return lii_error(&r->err, LI_E_JSON, LI_DETAIL_NONE, NULL, "the request must be a JSON object");
-    root = lii_json_root(text, len);
     for (size_t at = 0; status == LI_OK && lii_json_next(root, &at, &key, &value);)
         status = read_control_member(r, key, value);
     return status;

@@ -93,11 +93,10 @@ static int is_of_runtime(li_slice error)
 
 int lii_is_without_code(const lii_durables *r, li_slice error)
 {
-    lii_json_value type = { NULL, 0, LII_JSON_NONE };
-
-    if (r->host[0] && error.ptr && lii_json_check(error.ptr, error.len, LII_JSON_DEPTH, NULL) == 0)
-        type = lii_json_get(lii_json_root(error.ptr, error.len), "ErrorType", 9);
-    return type.type == LII_JSON_STRING && lii_json_text_is(type, "Runtime.InvalidEntrypoint", 25);
+    if (!r->host[0] || !error.ptr)
+        return 0;
+    return lii_json_text_is(lii_json_get(lii_json_parse(error.ptr, error.len), "ErrorType", 9),
+                            "Runtime.InvalidEntrypoint", 25);
 }
 
 static void wrong(lii_turn_outcome *o, const char *message, lii_buf *text)
@@ -112,14 +111,11 @@ static void wrong(lii_turn_outcome *o, const char *message, lii_buf *text)
 /* What AWS's SDKs answer (DUR-25, 26). */
 static void read_answer(const lii_live *l, li_slice answer, lii_turn_outcome *o, lii_buf *text)
 {
-    lii_json_value root = { NULL, 0, LII_JSON_NONE };
-    lii_json_value status, result, error;
+    lii_json_value root = lii_json_parse(answer.ptr, answer.len);
+    lii_json_value status = lii_json_get(root, "Status", 6);
+    lii_json_value result = lii_json_get(root, "Result", 6);
+    lii_json_value error = lii_json_get(root, "Error", 5);
 
-    if (lii_json_check(answer.ptr, answer.len, LII_JSON_DEPTH, NULL) == 0)
-        root = lii_json_root(answer.ptr, answer.len);
-    status = lii_json_get(root, "Status", 6);
-    result = lii_json_get(root, "Result", 6);
-    error = lii_json_get(root, "Error", 5);
     if (status.type == LII_JSON_STRING && lii_json_text_is(status, "PENDING", 7)) {
         if (!l->is_cut && !lii_execution_waits(&l->x) && l->x.stalls + 1 >= LII_TURN_STALLS)
             wrong(o, "Cannot return PENDING status with no pending operations.", text);

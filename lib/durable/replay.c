@@ -347,9 +347,7 @@ static int runs_again(const lii_operation *o)
         return 0;
     if (!lii_has_branches(o->sub_type))
         return 1;
-    if (!o->result.ptr || lii_json_check(o->result.ptr, o->result.len, LII_JSON_DEPTH, NULL) != 0)
-        return 0;
-    return get(lii_json_root(o->result.ptr, o->result.len), "totalCount").type == LII_JSON_NUMBER;
+    return get(lii_json_parse(o->result.ptr, o->result.len), "totalCount").type == LII_JSON_NUMBER;
 }
 
 /* What is open in the history stays so: a step that a crash has cut off does not run, and no timer comes due. */
@@ -405,9 +403,7 @@ static li_status compare_call(lii_live *l, lii_json_value call, lii_buf *text)
 
 static li_status run_program(lii_live *l, const program *p, li_error *err)
 {
-    lii_json_value calls = { NULL, 0, LII_JSON_NONE };
-    lii_json_value ended = calls;
-    lii_json_value key, call;
+    lii_json_value root, calls, ended, key, call;
     li_slice answer = { NULL, 0 };
     li_status status;
     size_t at = 0;
@@ -423,10 +419,9 @@ static li_status run_program(lii_live *l, const program *p, li_error *err)
     if (status != LI_OK)
         return status;
     answer = lii_measured(answer);
-    if (answer.ptr && lii_json_check(answer.ptr, answer.len, LII_JSON_DEPTH, NULL) == 0) {
-        calls = get(lii_json_root(answer.ptr, answer.len), "Calls");
-        ended = get(lii_json_root(answer.ptr, answer.len), "Status");
-    }
+    root = lii_json_parse(answer.ptr, answer.len);
+    calls = get(root, "Calls");
+    ended = get(root, "Status");
     if (calls.type != LII_JSON_ARRAY || ended.type != LII_JSON_STRING)
         status = LI_E_JSON;
     lii_buf_init(&text, l->registry->allocator);

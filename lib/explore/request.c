@@ -47,11 +47,9 @@ static int read_long_text(lii_json_value string, lii_buf *text)
 
 static lii_json_value read_object(const lii_buf *text)
 {
-    if (text->len == 0 || lii_json_check(text->data, text->len, LII_JSON_DEPTH, NULL) != 0)
-        return lii_sdk_no_value();
-    if (lii_json_root(text->data, text->len).type != LII_JSON_OBJECT)
-        return lii_sdk_no_value();
-    return lii_json_root(text->data, text->len);
+    lii_json_value root = lii_json_parse(text->data, text->len);
+
+    return root.type == LII_JSON_OBJECT ? root : lii_sdk_no_value();
 }
 
 int lii_sdk_request_read(lii_sdk_request *r, lii_json_value request)

@@ -120,6 +120,13 @@ lii_json_value lii_json_root(const char *text, size_t len)
     return value_at(skip_space(begin, end), end);
 }
 
+lii_json_value lii_json_parse(const char *text, size_t len)
+{
+    if (len == 0 || lii_json_check(text, len, LII_JSON_DEPTH, NULL) != 0)
+        return none();
+    return lii_json_root(text, len);
+}
+
 int lii_json_next(lii_json_value container, size_t *at, lii_json_value *key, lii_json_value *value)
 {
     bytes begin = (bytes)container.ptr, end, p;

@@ -47,6 +47,8 @@ typedef struct lii_json_value {
 /* All of these need a text that lii_json_check has accepted. */
 /* Type NONE for a text of 4 GiB or more: no limit of a payload is that high. */
 lii_json_value lii_json_root(const char *text, size_t len);
+/* The exception: checks any text, up to LII_JSON_DEPTH, and returns its root. The type is NONE if it is not JSON. */
+lii_json_value lii_json_parse(const char *text, size_t len);
 /* The last member of that name (duplicate keys: the last counts); type NONE when there is none or it is no object. */
 lii_json_value lii_json_get(lii_json_value object, const char *name, size_t name_len);
 /* Walk: *at starts at 0; each call gives the next element, or member with its key (a string value); 0 at the end. */

@@ -50,9 +50,7 @@ size_t lii_report_read(const char *answer, size_t len, const li_item *const *ite
     memset(failed, 0, n);
     if (len == 0)
         return 0;
-    if (lii_json_check(answer, len, LII_JSON_DEPTH, NULL) != 0)
-        return all(failed, n);
-    root = lii_json_root(answer, len);
+    root = lii_json_parse(answer, len);
     if (root.type == LII_JSON_NULL || (root.type == LII_JSON_STRING && root.len == 2) ||
         (root.type == LII_JSON_ARRAY && !lii_json_next(root, &at, NULL, NULL)))
         return 0;
@@ -68,5 +66,5 @@ int lii_report_counts(uint32_t response_types, const char *answer, size_t len)
 {
     if (response_types != LI_MAPPING_REPORT_IF_PRESENT)
         return response_types != 0;
-    return len > 0 && lii_json_check(answer, len, LII_JSON_DEPTH, NULL) == 0 && lii_json_root(answer, len).type == LII_JSON_OBJECT;
+    return lii_json_parse(answer, len).type == LII_JSON_OBJECT;
 }

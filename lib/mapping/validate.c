@@ -70,8 +70,7 @@ li_status lii_mapping_check_spec(li_engine *engine, const li_mapping_spec *s, li
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_OPTIONS_UNKNOWN, "response_types",
                          "unknown bits in response_types: 0x%x", s->response_types);
     if (properties.len > 0 &&
-        (properties.len > PROPERTIES_MAX || lii_json_check(properties.ptr, properties.len, LII_JSON_DEPTH, NULL) != 0 ||
-         lii_json_root(properties.ptr, properties.len).type != LII_JSON_OBJECT))
+        (properties.len > PROPERTIES_MAX || lii_json_parse(properties.ptr, properties.len).type != LII_JSON_OBJECT))
         return wrong(err, "properties", "must be a JSON object of at most 16 KiB");
     if (s->function.len == 0 || s->function.len >= sizeof((li_mapping_info *)0)->function ||
         lii_function_describe(engine, s->function.ptr, s->function.len, NULL, 0, &info, NULL) != LI_OK)

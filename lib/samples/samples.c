@@ -170,8 +170,7 @@ static size_t read_count(li_slice text)
 
 static int is_object(li_slice text)
 {
-    return text.ptr && lii_json_check(text.ptr, text.len, LII_JSON_DEPTH, NULL) == 0 &&
-           lii_json_root(text.ptr, text.len).type == LII_JSON_OBJECT;
+    return text.ptr && lii_json_parse(text.ptr, text.len).type == LII_JSON_OBJECT;
 }
 
 static li_status check_value(const lii_sample_row *row, li_slice name, li_slice value, li_error *err)

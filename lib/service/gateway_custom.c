@@ -266,8 +266,8 @@ static lii_json_value select_response(const li_trigger *t, const li_trigger_answ
 
     if (t->is_direct) {
         lii_buf_addf(text, "%d", (int)backend->status);
-    } else if (backend->body_len > 0 && lii_json_check(backend->body, backend->body_len, LII_JSON_DEPTH, NULL) == 0) {
-        message = lii_gateway_get(lii_json_root(backend->body, backend->body_len), "errorMessage");
+    } else if (backend->body_len > 0) {
+        message = lii_gateway_get(lii_json_parse(backend->body, backend->body_len), "errorMessage");
         if (message.type == LII_JSON_STRING)
             lii_gateway_text(message, text);
     }

@@ -97,9 +97,7 @@ li_status li_private_moto_correct_records(const char *text, size_t len, const li
     lii_buf list;
     size_t at = 0;
 
-    if (lii_json_check(text, len, LII_JSON_DEPTH, NULL) != 0)
-        return LI_E_JSON;
-    records = lii_json_root(text, len);
+    records = lii_json_parse(text, len);
     if (records.type != LII_JSON_ARRAY)
         return LI_E_JSON;
     lii_buf_init(&list, &lii_malloc_allocator);

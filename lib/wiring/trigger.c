@@ -65,11 +65,9 @@ li_status li_function_on(li_engine *engine, const char *function, const char *ki
 
     if (!engine || !kind || !options)
         return lii_function_note_wiring(engine, function, lii_is_null(err, "engine, kind or options"));
-    if (strcmp(kind, "s3") != 0 || lii_json_check(options, strlen(options), LII_JSON_DEPTH, NULL) != 0)
-        return put_trigger(engine, function, kind, options, err);
-    object = lii_json_root(options, strlen(options));
+    object = lii_json_parse(options, strlen(options));
     bucket = lii_json_get(object, "bucket", LI_Z);
-    if (bucket.type != LII_JSON_STRING)
+    if (strcmp(kind, "s3") != 0 || bucket.type != LII_JSON_STRING)
         return put_trigger(engine, function, kind, options, err);
     lii_buf_init(&completed, lii_engine_allocator(engine));
     complete_s3_options(engine, object, bucket, &completed);

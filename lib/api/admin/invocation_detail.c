@@ -128,10 +128,8 @@ static lii_json_value execution_input(li_slice event)
     lii_json_value first = { NULL, 0, LII_JSON_NONE };
     size_t at = 0;
 
-    if (lii_json_check(event.ptr, event.len, LII_JSON_DEPTH, NULL) != 0)
-        return first;
-    state = lii_json_get(lii_json_get(lii_json_root(event.ptr, event.len), "InitialExecutionState", LI_Z), "Operations",
-                         LI_Z);
+    state = lii_json_get(lii_json_get(lii_json_parse(event.ptr, event.len), "InitialExecutionState", LI_Z),
+                         "Operations", LI_Z);
     if (state.type == LII_JSON_ARRAY)
         lii_json_next(state, &at, &key, &first);
     return lii_json_get(lii_json_get(first, "ExecutionDetails", LI_Z), "InputPayload", LI_Z);

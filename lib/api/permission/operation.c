@@ -439,9 +439,7 @@ static const char *choose_email_actions(li_slice body, const char *all)
 {
     lii_json_value content, simple;
 
-    if (lii_json_check(body.ptr, body.len, LII_JSON_DEPTH, NULL) != 0)
-        return all;
-    content = lii_json_get(lii_json_root(body.ptr, body.len), "Content", LI_Z);
+    content = lii_json_get(lii_json_parse(body.ptr, body.len), "Content", LI_Z);
     simple = lii_json_get(content, "Simple", LI_Z);
     if (lii_json_get(content, "Raw", LI_Z).type == LII_JSON_OBJECT)
         return "ses:SendRawEmail";

@@ -85,10 +85,8 @@ static int begin_with(answer *a, lii_json_value metadata)
 /* Of a handler that does not stream, status and headers hold, and the body is all that it returned (INV-553). */
 static int begin_whole(answer *a, const char *data, size_t len)
 {
-    lii_json_value document = { NULL, 0, LII_JSON_NONE };
+    lii_json_value document = lii_json_parse(data, len);
 
-    if (len > 0 && lii_json_check(data, len, LII_JSON_DEPTH, NULL) == 0)
-        document = lii_json_root(data, len);
     if (document.type != LII_JSON_OBJECT || lii_json_get(document, "statusCode", 10).type == LII_JSON_NONE)
         document.type = LII_JSON_NONE;
     return begin_with(a, document);

@@ -26,17 +26,9 @@ static uint64_t read_number(lii_json_value object, const char *name)
     return (uint64_t)number;
 }
 
-/* The root of a text, or that of an empty object if the text is not JSON. */
-static lii_json_value root_of(li_slice text)
-{
-    if (lii_json_check(text.ptr, text.len, LII_JSON_DEPTH, NULL) != 0)
-        return lii_json_root("{}", 2);
-    return lii_json_root(text.ptr, text.len);
-}
-
 void lii_failed_row_set_type(lii_failed_row *row, li_slice document)
 {
-    read_text(root_of(document), "errorType", row->error_type, sizeof row->error_type);
+    read_text(lii_json_parse(document.ptr, document.len), "errorType", row->error_type, sizeof row->error_type);
 }
 
 li_status lii_failed_row_write(const lii_failed_row *row, lii_buf *out)
@@ -66,7 +58,7 @@ li_status lii_failed_row_write(const lii_failed_row *row, lii_buf *out)
 
 void lii_failed_row_read(li_slice value, lii_failed_row *row)
 {
-    lii_json_value root = root_of(value);
+    lii_json_value root = lii_json_parse(value.ptr, value.len);
 
     read_text(root, "function", row->function, sizeof row->function);
     read_text(root, "qualifier", row->qualifier, sizeof row->qualifier);
@@ -131,7 +123,7 @@ static int read_base64(lii_json_value object, const char *name, lii_buf *bytes, 
 
 li_status lii_failed_input_read(li_slice value, lii_failed_input *input)
 {
-    lii_json_value root = root_of(value);
+    lii_json_value root = lii_json_parse(value.ptr, value.len);
     lii_buf *bytes = &input->bytes;
 
     lii_buf_clear(bytes);

@@ -22,12 +22,10 @@ static const struct json_service {
 
 static li_status read_bucket(const char *input, lii_service_call *call, li_error *err)
 {
-    lii_json_value value = { NULL, 0, LII_JSON_NONE };
+    lii_json_value value = lii_json_get(lii_json_parse(input, strlen(input)), "Bucket", LI_Z);
     char name[101];
     size_t len = 0;
 
-    if (lii_json_check(input, strlen(input), LII_JSON_DEPTH, NULL) == 0)
-        value = lii_json_get(lii_json_root(input, strlen(input)), "Bucket", LI_Z);
     if (value.type == LII_JSON_STRING)
         len = lii_json_text(value, name, sizeof name);
     name[len < sizeof name ? len : sizeof name - 1] = '\0';

@@ -109,8 +109,7 @@ void lii_access_watch(lii_access *a, const li_source_host *host, int32_t event)
 
 static int is_object(const char *text, size_t len)
 {
-    return len > 0 && lii_json_check(text, len, LII_JSON_DEPTH, NULL) == 0 &&
-           lii_json_root(text, len).type == LII_JSON_OBJECT;
+    return lii_json_parse(text, len).type == LII_JSON_OBJECT;
 }
 
 /* A file has the JSON of a secret, or one line USER:PASSWORD. Appends it as JSON, and returns NULL or what is wrong. */

@@ -37,9 +37,7 @@ static li_status status_of(lii_aws_request *r)
 
     if (r->status != LI_OK || strcmp(r->endpoint->service, "events") != 0)
         return r->status;
-    if (lii_json_check(r->answer.data, r->answer.len, LII_JSON_DEPTH, NULL) != 0)
-        return LI_OK;
-    entries = lii_json_get(lii_json_root(r->answer.data, r->answer.len), "Entries", LI_Z);
+    entries = lii_json_get(lii_json_parse(r->answer.data, r->answer.len), "Entries", LI_Z);
     if (lii_json_next(entries, &at, NULL, &entry) && lii_json_get(entry, "ErrorCode", LI_Z).type == LII_JSON_STRING)
         return lii_aws_judge_entry(r, entry);
     return LI_OK;

@@ -33,9 +33,7 @@ static uint64_t max_receives_of(lii_json_value attributes)
     lii_json_value count;
 
     lii_json_text(lii_json_get(attributes, "RedrivePolicy", LI_Z), policy, sizeof policy - 1);
-    if (lii_json_check(policy, strlen(policy), LII_JSON_DEPTH, NULL) != 0)
-        return 0;
-    count = lii_json_get(lii_json_root(policy, strlen(policy)), "maxReceiveCount", LI_Z);
+    count = lii_json_get(lii_json_parse(policy, strlen(policy)), "maxReceiveCount", LI_Z);
     if (count.type == LII_JSON_NONE)
         return 0;
     return strtoull(count.type == LII_JSON_STRING ? count.ptr + 1 : count.ptr, NULL, 10);

@@ -155,16 +155,15 @@ static li_status read_message(lii_json_value m, const li_source_host *host, lii_
 li_status lii_sqs_parse(const lii_buf *answer, const li_source_host *host, const li_allocator *allocator,
                         lii_sqs_reception *all)
 {
-    lii_json_value messages, m;
+    lii_json_value root = lii_json_parse(answer->data, answer->len);
+    lii_json_value messages = lii_json_get(root, "Messages", LI_Z);
+    lii_json_value m;
     li_status status = LI_OK;
     lii_buf scratch;
     size_t at = 0;
 
-    if (lii_json_check(answer->data, answer->len, LII_JSON_DEPTH, NULL) != 0)
+    if (root.type != LII_JSON_OBJECT)
         return LI_E_JSON;
-    if (lii_json_root(answer->data, answer->len).type != LII_JSON_OBJECT)
-        return LI_E_JSON;
-    messages = lii_json_get(lii_json_root(answer->data, answer->len), "Messages", LI_Z);
     if (messages.type != LII_JSON_ARRAY)
         return LI_OK;
     lii_buf_init(&scratch, allocator);

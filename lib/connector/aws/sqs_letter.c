@@ -27,8 +27,7 @@ static void send_letter(letter *l)
 
 static int has_message_id(const lii_buf *response)
 {
-    return lii_json_check(response->data, response->len, LII_JSON_DEPTH, NULL) == 0 &&
-           lii_json_get(lii_json_root(response->data, response->len), "MessageId", LI_Z).type == LII_JSON_STRING;
+    return lii_json_get(lii_json_parse(response->data, response->len), "MessageId", LI_Z).type == LII_JSON_STRING;
 }
 
 /* Our attributes can make a message too large, or have characters that SQS refuses. It is then sent without them. */

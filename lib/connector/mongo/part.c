@@ -288,10 +288,7 @@ static li_status wrong(li_error *err, const char *member, const char *right)
 
 static li_status find(void *user, li_engine *engine, const li_source_wanted *wanted, li_source *source, li_error *err)
 {
-    int has_properties = wanted->properties.len > 0 &&
-                         lii_json_check(wanted->properties.ptr, wanted->properties.len, LII_JSON_DEPTH, NULL) == 0;
-    li_slice json = has_properties ? wanted->properties : LII_S("null");
-    lii_json_value properties = lii_json_root(json.ptr, json.len);
+    lii_json_value properties = lii_json_parse(wanted->properties.ptr, wanted->properties.len);
     lii_json_value config = lii_json_get(properties, "DocumentDBEventSourceConfig", LI_Z);
     char database[NAME_SIZE], collection[NAME_SIZE], document[NAME_SIZE];
     lii_mongo_server *server;

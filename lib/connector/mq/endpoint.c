@@ -253,10 +253,9 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
     li_status status;
     size_t at = 0;
 
-    if (!p || wanted->properties.len == 0 ||
-        lii_json_check(wanted->properties.ptr, wanted->properties.len, LII_JSON_DEPTH, NULL) != 0)
+    if (!p)
         return LI_E_NOT_FOUND;
-    root = lii_json_root(wanted->properties.ptr, wanted->properties.len);
+    root = lii_json_parse(wanted->properties.ptr, wanted->properties.len);
     each = lii_json_get(root, "Queues", LI_Z);
     if (each.type != LII_JSON_ARRAY || !lii_json_next(each, &at, NULL, &queue))
         return LI_E_NOT_FOUND;

@@ -284,9 +284,7 @@ static int is_success_for_caller(const lii_answer *answer)
 
     if (answer->function_error != LI_FUNCTION_ERROR_NONE)
         return 0;
-    if (lii_json_check(answer->payload, answer->payload_len, LII_JSON_DEPTH, NULL) != 0)
-        return 1;
-    member = lii_json_get(lii_json_root(answer->payload, answer->payload_len), "statusCode", LI_Z);
+    member = lii_json_get(lii_json_parse(answer->payload, answer->payload_len), "statusCode", LI_Z);
     if (member.type == LII_JSON_STRING)
         return strtol(member.ptr + 1, NULL, 10) < 400;
     lii_json_i64(member, &status);

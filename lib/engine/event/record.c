@@ -114,17 +114,15 @@ enum { MESSAGE_MAX = 1024 };
 
 void lii_record_error_ends(const lii_ending *e, char *out)
 {
+    lii_json_value message;
+
     out[0] = '\0';
     if (e->error_message)
         lii_utf8_shorten(e->error_message, strlen(e->error_message), out, MESSAGE_MAX + 1);
     if (out[0] || !e->has_response || e->response_len == 0)
         return;
-    if (lii_json_check(e->response, e->response_len, LII_JSON_DEPTH, NULL) == 0) {
-        lii_json_value message = lii_json_get(lii_json_root(e->response, e->response_len), "errorMessage", LI_Z);
-
-        if (message.type == LII_JSON_STRING)
-            lii_json_text_shorten(message, out, MESSAGE_MAX + 1);
-    }
+    message = lii_json_get(lii_json_parse(e->response, e->response_len), "errorMessage", LI_Z);
+    lii_json_text_shorten(message, out, MESSAGE_MAX + 1);
     if (!out[0])
         lii_utf8_shorten(e->response, e->response_len, out, MESSAGE_MAX + 1);
 }
@@ -142,9 +140,9 @@ void lii_record_error_message(const lii_ending *e, char *out, size_t out_size)
         out[len] = '\0';
         return;
     }
-    if (!e->has_response || lii_json_check(e->response, e->response_len, LII_JSON_DEPTH, NULL) != 0)
+    if (!e->has_response)
         return;
-    message = lii_json_get(lii_json_root(e->response, e->response_len), "errorMessage", 12);
+    message = lii_json_get(lii_json_parse(e->response, e->response_len), "errorMessage", 12);
     if (message.type != LII_JSON_STRING)
         return;
     len = lii_json_text(message, out, MESSAGE_MAX);

@@ -165,9 +165,7 @@ int lii_answer_names_failed_records(const li_invocation *inv)
         return 1;
     if (!inv->response || !lii_memmem(inv->response, inv->response_len, member, strlen(member)))
         return 0;
-    if (lii_json_check(inv->response, inv->response_len, LII_JSON_DEPTH, NULL) != 0)
-        return 0;
-    failures = lii_json_get(lii_json_root(inv->response, inv->response_len), member, LI_Z);
+    failures = lii_json_get(lii_json_parse(inv->response, inv->response_len), member, LI_Z);
     return failures.type == LII_JSON_ARRAY && lii_json_next(failures, &at, NULL, &first);
 }
 

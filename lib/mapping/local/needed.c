@@ -20,9 +20,7 @@ static void read_finished_sequence(void *sequence, const char *data, size_t len)
     lii_json_value row, position;
     int64_t offset;
 
-    if (lii_json_check(data, len, LII_JSON_DEPTH, NULL) != 0)
-        return;
-    row = lii_json_root(data, len);
+    row = lii_json_parse(data, len);
     if (lii_json_i64(lii_json_get(row, "offset", LI_Z), &offset) == 0) {
         *(uint64_t *)sequence = (uint64_t)offset;
         return;

@@ -273,12 +273,11 @@ typedef struct generation {
 
 static void read_generation(void *user, const char *data, size_t len)
 {
+    lii_json_value row = lii_json_parse(data, len);
     generation *l = user;
 
-    if (lii_json_check(data, len, LII_JSON_DEPTH, NULL) != 0)
-        return;
-    lii_json_i64(lii_json_get(lii_json_root(data, len), "life", LI_Z), &l->number);
-    lii_json_i64(lii_json_get(lii_json_root(data, len), "shards", LI_Z), &l->n_shards);
+    lii_json_i64(lii_json_get(row, "life", LI_Z), &l->number);
+    lii_json_i64(lii_json_get(row, "shards", LI_Z), &l->n_shards);
 }
 
 uint32_t lii_stream_last_shards(li_engine *engine, li_slice name, uint32_t standard)

@@ -362,8 +362,7 @@ static void read_offset(void *user, const char *data, size_t len)
 {
     int64_t offset;
 
-    if (lii_json_check(data, len, LII_JSON_DEPTH, NULL) == 0 &&
-        lii_json_i64(lii_json_get(lii_json_root(data, len), "offset", LI_Z), &offset) == 0)
+    if (lii_json_i64(lii_json_get(lii_json_parse(data, len), "offset", LI_Z), &offset) == 0)
         *(uint64_t *)user = (uint64_t)offset;
 }
 

@@ -317,17 +317,16 @@ static li_status unpack_partitions(event_reader *e, const event_form *form, lii_
 li_status lii_records_of_event(lii_records *records, li_slice event, uint32_t attempt, li_error *err)
 {
     event_reader e = { .records = records, .attempt = attempt };
-    const event_form *form = NULL;
+    lii_json_value root = lii_json_parse(event.ptr, event.len);
+    const event_form *form = form_of_event(root);
     lii_json_value list;
     li_status status;
 
-    if (lii_json_check(event.ptr, event.len, LII_JSON_DEPTH, NULL) == 0)
-        form = form_of_event(lii_json_root(event.ptr, event.len));
     if (!form)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL,
                          "the event is not a batch: its eventSource must be aws:sqs, aws:kinesis, aws:dynamodb, "
                          "aws:kafka, SelfManagedKafka, aws:rmq, aws:mq or aws:docdb");
-    list = lii_json_get(lii_json_root(event.ptr, event.len), form->list, LI_Z);
+    list = lii_json_get(root, form->list, LI_Z);
     if (list.type != form->list_type)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "an event of %s must have the %s \"%s\"",
                          form->source, form->list_type == LII_JSON_ARRAY ? "array" : "object", form->list);

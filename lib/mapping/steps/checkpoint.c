@@ -154,9 +154,7 @@ static void read_row(void *user, const char *data, size_t len)
     lii_checkpoint *c = ((reading *)user)->checkpoint;
     lii_json_value row, text;
 
-    if (lii_json_check(data, len, LII_JSON_DEPTH, NULL) != 0)
-        return;
-    row = lii_json_root(data, len);
+    row = lii_json_parse(data, len);
     text = lii_json_get(row, "position", LI_Z);
     if (text.type != LII_JSON_STRING || text.len - 2 > sizeof c->position)
         return;

@@ -73,9 +73,8 @@ static size_t read_report(const lii_polled_batch *b, const lii_plan_slot *slot, 
     lii_buf offsets;
 
     lii_buf_init(&offsets, b->poller->allocator);
-    if (traits && traits->report == LI_REPORT_OFFSET && response.len > 0 &&
-        lii_json_check(response.ptr, response.len, LII_JSON_DEPTH, NULL) == 0)
-        list = lii_json_get(lii_json_root(response.ptr, response.len), "batchItemFailures", LI_Z);
+    if (traits && traits->report == LI_REPORT_OFFSET)
+        list = lii_json_get(lii_json_parse(response.ptr, response.len), "batchItemFailures", LI_Z);
     if (list.type == LII_JSON_ARRAY) {
         write_offsets(b, slot, list, &offsets);
         response = lii_piece(offsets.data, offsets.len);
@@ -186,9 +185,7 @@ uint64_t lii_count_item_failures(li_slice response)
 
     if (response.len == 0 || !lii_memmem(response.ptr, response.len, member, strlen(member)))
         return 0;
-    if (lii_json_check(response.ptr, response.len, LII_JSON_DEPTH, NULL) != 0)
-        return 0;
-    failures = lii_json_get(lii_json_root(response.ptr, response.len), member, LI_Z);
+    failures = lii_json_get(lii_json_parse(response.ptr, response.len), member, LI_Z);
     while (failures.type == LII_JSON_ARRAY && lii_json_next(failures, &at, NULL, &failure))
         n++;
     return n;

@@ -66,9 +66,7 @@ int lii_window_take(lii_polled_batch *batch, const li_invoke_result *result)
     lii_buf_clear(&batch->state);
     if (batch->last_call != LII_LAST_NONE)
         return 1;
-    if (result->payload_len == 0 || lii_json_check(result->payload, result->payload_len, LII_JSON_DEPTH, NULL) != 0)
-        return 0;
-    state = lii_json_get(lii_json_root(result->payload, result->payload_len), "state", LI_Z);
+    state = lii_json_get(lii_json_parse(result->payload, result->payload_len), "state", LI_Z);
     return state.type == LII_JSON_OBJECT && lii_buf_add(&batch->state, state.ptr, state.len) == LI_OK;
 }
 

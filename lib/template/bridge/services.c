@@ -81,12 +81,10 @@ li_status lii_bridge_ask_s3(lii_bridge *b, lii_bridge_job *job, const char *oper
 /* Copies a member of an error in JSON, or an element of one in XML. It is "" if the error has neither. */
 static void copy_error_field(const char *body, const char *member, const char *element, char *out, size_t size)
 {
-    lii_json_value value = { NULL, 0, LII_JSON_NONE };
+    lii_json_value value = lii_json_get(lii_json_parse(body, strlen(body)), member, LI_Z);
     const char *at = strstr(body, element);
 
     out[0] = '\0';
-    if (lii_json_check(body, strlen(body), LII_JSON_DEPTH, NULL) == 0)
-        value = lii_json_get(lii_json_root(body, strlen(body)), member, LI_Z);
     if (value.type == LII_JSON_STRING)
         snprintf(out, size, "%.*s", (int)value.len - 2, value.ptr + 1);
     else if (at)
