@@ -66,11 +66,6 @@ static int ask(const request *r, const char *method, char *path, const char *bod
     return CLI_FAILED;
 }
 
-lii_json_value cli_member(lii_json_value object, const char *name)
-{
-    return lii_json_get(object, name, strlen(name));
-}
-
 void cli_print_time(double seconds)
 {
     time_t t = (time_t)seconds;
@@ -100,13 +95,13 @@ static int list(const request *r)
         free(reply.text);
         return cli_fail("durable", "the server's response is not JSON; check that --endpoint names a lambdainvoked");
     }
-    all = cli_member(lii_json_root(reply.body, reply.body_len), "Executions");
+    all = lii_json_field(lii_json_root(reply.body, reply.body_len), "Executions");
     while (lii_json_next(all, &at, &key, &one)) {
-        cli_print_text(cli_member(one, "Status"), 20);
+        cli_print_text(lii_json_field(one, "Status"), 20);
         putchar('\t');
-        cli_print_time(strtod(cli_member(one, "StartTimestamp").ptr, NULL));
+        cli_print_time(strtod(lii_json_field(one, "StartTimestamp").ptr, NULL));
         putchar('\t');
-        cli_print_text(cli_member(one, "DurableExecutionArn"), 1000);
+        cli_print_text(lii_json_field(one, "DurableExecutionArn"), 1000);
         putchar('\n');
     }
     free(reply.text);
@@ -159,9 +154,9 @@ static int print_head(const request *r)
         return CLI_FAILED;
     if (lii_json_check(reply.body, reply.body_len, LII_JSON_DEPTH, NULL) == 0) {
         root = lii_json_root(reply.body, reply.body_len);
-        cli_print_text(cli_member(root, "DurableExecutionName"), 64);
+        cli_print_text(lii_json_field(root, "DurableExecutionName"), 64);
         printf("  ");
-        cli_print_text(cli_member(root, "Status"), 12);
+        cli_print_text(lii_json_field(root, "Status"), 12);
         putchar('\n');
     }
     free(reply.text);
@@ -243,7 +238,7 @@ static int replay(const request *r)
     lii_buf_fini(&history);
     if (status != CLI_OK)
         return status;
-    difference = cli_member(lii_json_parse(reply.body, reply.body_len), "Difference");
+    difference = lii_json_field(lii_json_parse(reply.body, reply.body_len), "Difference");
     if (difference.type == LII_JSON_STRING) {
         len = lii_json_text(difference, text, sizeof text - 1);
         text[len < sizeof text ? len : sizeof text - 1] = '\0';

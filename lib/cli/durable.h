@@ -23,7 +23,6 @@ int cli_history_read(const char *path, lii_buf *out);
 /* Print a history, {"Events": [...]}, as a time line of 80 columns. CLI_OK, or CLI_FAILED and a sentence on stderr. */
 int cli_time_line(const char *history, size_t len);
 
-lii_json_value cli_member(lii_json_value object, const char *name);
 /* Text for a terminal, which no name can steer; cut to so many columns, or filled up to them when width is negative. */
 void cli_print_text(lii_json_value text, int width);
 void cli_print_text_to(FILE *to, lii_json_value text, int width);

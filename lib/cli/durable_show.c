@@ -50,8 +50,8 @@ static const struct {
 
 static operation *find(line *l, lii_json_value event, const char *kind)
 {
-    lii_json_value id = cli_member(event, "Id");
-    lii_json_value parent = cli_member(event, "ParentId");
+    lii_json_value id = lii_json_field(event, "Id");
+    lii_json_value parent = lii_json_field(event, "ParentId");
     operation *o = lii_table_get(&l->by_id, id.ptr, id.len);
     operation *above;
 
@@ -60,11 +60,11 @@ static operation *find(line *l, lii_json_value event, const char *kind)
     o = &l->operations[l->n];
     above = parent.ptr ? lii_table_get(&l->by_id, parent.ptr, parent.len) : NULL;
     o->id = id;
-    o->name = cli_member(event, "Name");
+    o->name = lii_json_field(event, "Name");
     if (o->name.type != LII_JSON_STRING)
-        o->name = cli_member(event, "SubType"); /* "Parallel": better than an id */
+        o->name = lii_json_field(event, "SubType"); /* "Parallel": better than an id */
     o->kind = kind;
-    o->start = number(cli_member(event, "EventTimestamp"));
+    o->start = number(lii_json_field(event, "EventTimestamp"));
     o->depth = above ? above->depth + 1 : 0;
     if (o->depth > l->deepest)
         l->deepest = o->depth;
@@ -86,24 +86,25 @@ static void take(line *l, lii_json_value event)
     char type[64], name[80];
     lii_json_value details, retry;
     operation *o = NULL;
-    size_t len = lii_json_text(cli_member(event, "EventType"), type, sizeof type - 1);
+    size_t len = lii_json_text(lii_json_field(event, "EventType"), type, sizeof type - 1);
     size_t i;
-    double at = number(cli_member(event, "EventTimestamp"));
+    double at = number(lii_json_field(event, "EventTimestamp"));
     double seconds;
 
     type[len < sizeof type ? len : 0] = '\0';
     snprintf(name, sizeof name, "%sDetails", type);
-    details = cli_member(event, name);
+    details = lii_json_field(event, name);
     if (at > l->last)
         l->last = at;
     if (l->start == 0)
         l->start = at;
     if (strncmp(type, "Execution", 9) == 0) {
-        l->error = cli_member(cli_member(details, "Error"), "Payload");
+        l->error = lii_json_field(lii_json_field(details, "Error"), "Payload");
         l->paused = strcmp(type, "ExecutionPaused") == 0 ? at : 0;
         l->is_over = strcmp(type, "ExecutionStarted") != 0 && strcmp(type, "ExecutionResumed") != 0 && l->paused == 0;
     }
-    l->turn_error = cli_member(cli_member(details, "Error"), "Payload"); /* it is forgotten with the next event */
+    l->turn_error =
+        lii_json_field(lii_json_field(details, "Error"), "Payload"); /* it is forgotten with the next event */
     if (strcmp(type, "InvocationCompleted") != 0)
         l->turn_error.type = LII_JSON_NONE;
     for (i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
@@ -123,17 +124,17 @@ static void take(line *l, lii_json_value event)
         o->state = "cancelled";
     else
         o->state = "";
-    retry = cli_member(details, "RetryDetails");
-    seconds = number(cli_member(retry, "NextAttemptDelaySeconds")) +
-              number(cli_member(details, o->kind[0] == 'w' ? "Duration" : "Timeout"));
-    o->attempts = (int)number(cli_member(retry, "CurrentAttempt"));
+    retry = lii_json_field(details, "RetryDetails");
+    seconds = number(lii_json_field(retry, "NextAttemptDelaySeconds")) +
+              number(lii_json_field(details, o->kind[0] == 'w' ? "Duration" : "Timeout"));
+    o->attempts = (int)number(lii_json_field(retry, "CurrentAttempt"));
     o->end = at;
-    if (o->state[0] == '\0' || number(cli_member(retry, "NextAttemptDelaySeconds")) > 0)
+    if (o->state[0] == '\0' || number(lii_json_field(retry, "NextAttemptDelaySeconds")) > 0)
         o->end = 0; /* it goes on */
     o->due = o->end == 0 && seconds > 0 ? at + seconds : 0;
-    o->error = cli_member(cli_member(details, "Error"), "Payload");
-    if (cli_member(details, "CallbackId").ptr)
-        o->callback = cli_member(details, "CallbackId");
+    o->error = lii_json_field(lii_json_field(details, "Error"), "Payload");
+    if (lii_json_field(details, "CallbackId").ptr)
+        o->callback = lii_json_field(details, "CallbackId");
 }
 
 static void print_span(double seconds)
@@ -217,7 +218,7 @@ static void print_state(const line *l, const operation *o)
             printf(", attempt %d", o->attempts);
     } else {
         printf("%s ", o->state);
-        print_type(cli_member(o->error, "ErrorType"), 24 - (int)strlen(o->state) - 1);
+        print_type(lii_json_field(o->error, "ErrorType"), 24 - (int)strlen(o->state) - 1);
     }
 }
 
@@ -225,8 +226,8 @@ static void print_error(lii_json_value error, int most)
 {
     enum { UUID = 36, LONG = 60 };
     static const char id[] = "\"RequestId: ";
-    lii_json_value message = cli_member(error, "ErrorMessage");
-    lii_json_value type = cli_member(error, "ErrorType");
+    lii_json_value message = lii_json_field(error, "ErrorMessage");
+    lii_json_value type = lii_json_field(error, "ErrorType");
     const uint32_t n = sizeof id - 1 + UUID;
 
     if (message.len > n + 1 && memcmp(message.ptr, id, sizeof id - 1) == 0 && message.ptr[n] == ' ') {
@@ -243,14 +244,14 @@ static void print_error(lii_json_value error, int most)
 static int print_errors(const line *l)
 {
     enum { MOST = 5 };
-    lii_json_value last = cli_member(l->error, "ErrorMessage");
+    lii_json_value last = lii_json_field(l->error, "ErrorMessage");
     const operation *said[MOST] = { NULL };
     size_t i;
     size_t n = 0;
     size_t all;
 
     for (i = l->n; i-- > 0 && n < MOST;) {
-        lii_json_value message = cli_member(l->operations[i].error, "ErrorMessage");
+        lii_json_value message = lii_json_field(l->operations[i].error, "ErrorMessage");
 
         if (message.type != LII_JSON_STRING ||
             (message.len == last.len && memcmp(message.ptr, last.ptr, last.len) == 0))
@@ -338,7 +339,7 @@ int cli_time_line(const char *history, size_t len)
     memset(&l, 0, sizeof l);
     if (lii_json_check(history, len, LII_JSON_DEPTH, NULL) != 0)
         return cli_fail("durable", "the history is not JSON");
-    events = cli_member(lii_json_root(history, len), "Events");
+    events = lii_json_field(lii_json_root(history, len), "Events");
     while (lii_json_next(events, &at, &key, &event))
         n++;
     l.operations = calloc(n + 1, sizeof *l.operations);

@@ -48,11 +48,12 @@ static li_status read_line(void *user, const char *line, size_t len)
 
     if (len < sizeof prefix || memcmp(line, prefix, sizeof prefix - 1) != 0)
         return LI_OK;
-    setting = cli_member(lii_json_root(line, len), "setting");
-    value = cli_member(setting, "value");
-    if (!lii_json_text_is(cli_member(setting, "table"), r->table, strlen(r->table)) || value.type != LII_JSON_STRING)
+    setting = lii_json_field(lii_json_root(line, len), "setting");
+    value = lii_json_field(setting, "value");
+    if (!lii_json_text_is(lii_json_field(setting, "table"), r->table, strlen(r->table)) ||
+        value.type != LII_JSON_STRING)
         return LI_OK;
-    lii_json_text(cli_member(setting, "key"), id, sizeof id - 1);
+    lii_json_text(lii_json_field(setting, "key"), id, sizeof id - 1);
     if (lii_buf_reserve(&r->value, value.len) != LI_OK)
         return LI_E_NOMEM;
     return r->take(r, id, lii_piece(r->value.data, lii_json_unescape(value.ptr + 1, value.len - 2, r->value.data)));

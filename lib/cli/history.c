@@ -24,15 +24,15 @@ static void add(lii_buf *out, const char *events, size_t len)
 /* Text of an answer that says where the next page begins; type NONE: it is the last one. */
 static lii_json_value next_of(lii_json_value page)
 {
-    lii_json_value next = cli_member(page, "NextMarker");
+    lii_json_value next = lii_json_field(page, "NextMarker");
 
-    next = next.type == LII_JSON_STRING ? next : cli_member(page, "NextToken"); /* so the AWS CLI calls its own */
+    next = next.type == LII_JSON_STRING ? next : lii_json_field(page, "NextToken"); /* so the AWS CLI calls its own */
     return next.type == LII_JSON_STRING && next.len > 2 ? next : (lii_json_value){ NULL, 0, LII_JSON_NONE };
 }
 
 int cli_history_add(lii_buf *out, lii_json_value page, lii_json_value *next)
 {
-    lii_json_value events = cli_member(page, "Events");
+    lii_json_value events = lii_json_field(page, "Events");
 
     if (events.type != LII_JSON_ARRAY)
         return 0;
@@ -65,7 +65,7 @@ static int add_document(lii_buf *out, lii_json_value document, lii_json_value *n
     if (document.type != LII_JSON_ARRAY)
         return cli_history_add(out, document, next);
     for (; lii_json_next(document, &at, &key, &one); n++)
-        if (cli_member(one, "EventId").type == LII_JSON_NUMBER)
+        if (lii_json_field(one, "EventId").type == LII_JSON_NUMBER)
             add(out, one.ptr, one.len);
         else if (!cli_history_add(out, one, next))
             return 0;

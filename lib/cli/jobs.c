@@ -48,8 +48,8 @@ typedef struct arguments {
 
 static void print_pause(lii_json_value response)
 {
-    cli_print_text(cli_member(response, "function"), 200);
-    puts(cli_member(response, "paused").type == LII_JSON_TRUE ? " paused" : " resumed");
+    cli_print_text(lii_json_field(response, "function"), 200);
+    puts(lii_json_field(response, "paused").type == LII_JSON_TRUE ? " paused" : " resumed");
 }
 
 static const subcommand subcommands[] = {
@@ -211,7 +211,7 @@ static int check_function(jobs_client *c, const char *name)
 
     if (page.type == LII_JSON_NONE)
         return CLI_FAILED;
-    if (cli_member(page, "is_unknown").type == LII_JSON_TRUE)
+    if (lii_json_field(page, "is_unknown").type == LII_JSON_TRUE)
         return cli_fail(command, "there is no function %s, and no job of it; `count` lists the functions", name);
     return CLI_OK;
 }

@@ -23,7 +23,7 @@ static void print_change(const char *op, const char *id, lii_json_value response
         printf("%s discarded\n", id);
     else if (strcmp(op, "run-now") == 0)
         printf("%s is due now\n", id);
-    else if (cli_member(response, "was_running").type == LII_JSON_TRUE)
+    else if (lii_json_field(response, "was_running").type == LII_JSON_TRUE)
         printf("%s is running; its handler is asked to stop, and it will not be retried\n", id);
     else
         printf("%s cancelled\n", id);
@@ -75,8 +75,8 @@ static int change_job(jobs_client *c, jobs_change *change, const char *id, int *
     jobs_await_output(c);
     if (response.type == LII_JSON_NONE)
         *status = CLI_FAILED;
-    else if (cli_member(response, "error").type != LII_JSON_NONE)
-        *status = report_error(c, change->op, id, read_error(cli_member(response, "error")));
+    else if (lii_json_field(response, "error").type != LII_JSON_NONE)
+        *status = report_error(c, change->op, id, read_error(lii_json_field(response, "error")));
     else if (change->is_json)
         jobs_print_json(response);
     else
@@ -94,7 +94,7 @@ static int collect_pages(jobs_client *c, const char *function, lii_buf *jobs)
 
     do {
         lii_json_value page = jobs_ask(c, request);
-        lii_json_value rows = cli_member(page, "jobs");
+        lii_json_value rows = lii_json_field(page, "jobs");
         lii_json_value listed;
 
         if (page.type == LII_JSON_NONE)
@@ -114,7 +114,7 @@ static int collect_pages(jobs_client *c, const char *function, lii_buf *jobs)
 static int collect_functions(jobs_client *c, lii_buf *jobs)
 {
     lii_json_value counts = jobs_ask(c, (jobs_request){ .op = "count" });
-    lii_json_value rows = cli_member(counts, "functions");
+    lii_json_value rows = lii_json_field(counts, "functions");
     int status = counts.type == LII_JSON_NONE ? CLI_FAILED : CLI_OK;
     char name[LII_FAILED_FUNCTION_SIZE];
     lii_json_value row;

@@ -265,7 +265,7 @@ lii_json_value jobs_try(jobs_client *c, jobs_request request)
 lii_json_value jobs_ask(jobs_client *c, jobs_request request)
 {
     lii_json_value response = jobs_try(c, request);
-    lii_json_value error = cli_member(response, "error");
+    lii_json_value error = lii_json_field(response, "error");
     char message[sizeof c->err.text];
 
     if (error.type == LII_JSON_NONE)
@@ -278,7 +278,7 @@ lii_json_value jobs_ask(jobs_client *c, jobs_request request)
 
 char *jobs_text(lii_json_value object, const char *name, char *out, size_t size)
 {
-    lii_json_value value = cli_member(object, name);
+    lii_json_value value = lii_json_field(object, name);
 
     memset(out, 0, size);
     if (value.type == LII_JSON_STRING)
@@ -288,7 +288,7 @@ char *jobs_text(lii_json_value object, const char *name, char *out, size_t size)
 
 int64_t jobs_number(lii_json_value object, const char *name)
 {
-    lii_json_value value = cli_member(object, name);
+    lii_json_value value = lii_json_field(object, name);
     int64_t number;
 
     return value.type == LII_JSON_NUMBER && lii_json_i64(value, &number) == 0 ? number : 0;

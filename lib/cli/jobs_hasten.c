@@ -62,7 +62,7 @@ int jobs_run_all_now(jobs_client *c, const char *function, const char *state, in
     if (!copy)
         return cli_fail(c->command, "out of memory");
     counts.ptr = copy;
-    hasten_functions(&run, cli_member(counts, "functions"), state ? state : "retrying");
+    hasten_functions(&run, lii_json_field(counts, "functions"), state ? state : "retrying");
     free(copy);
     if (run.status == CLI_OK && !function && !state)
         hasten(&run, (jobs_request){ .op = "run-records" }, "Destinations", "records");

@@ -61,7 +61,7 @@ static int measure_names(lii_json_value rows, const char *member)
     lii_json_value row;
 
     for (size_t at = 0; lii_json_next(rows, &at, NULL, &row);) {
-        int len = (int)cli_member(row, member).len - 2;
+        int len = (int)lii_json_field(row, member).len - 2;
 
         if (len > columns)
             columns = len;
@@ -71,14 +71,14 @@ static int measure_names(lii_json_value rows, const char *member)
 
 static int has_text(lii_json_value object, const char *name)
 {
-    return cli_member(object, name).len > 2;
+    return lii_json_field(object, name).len > 2;
 }
 
 static void end_with_error(FILE *to, lii_json_value row)
 {
     if (has_text(row, "error_message"))
         fprintf(to, "  ");
-    cli_print_ends(to, cli_member(row, "error_message"), REASON_COLUMNS);
+    cli_print_ends(to, lii_json_field(row, "error_message"), REASON_COLUMNS);
     fputc('\n', to);
 }
 
@@ -101,7 +101,7 @@ static void print_outbox_counts(FILE *to, lii_json_value rows)
     for (size_t at = 0, n = 0; lii_json_next(rows, &at, NULL, &row); n++) {
         if (n == 0)
             fprintf(to, "\n%-*s %9s %9s  %s\n", columns, "OUTBOX", "WAITING", "ERRORS", "ERROR");
-        cli_print_text_to(to, cli_member(row, "function"), -columns);
+        cli_print_text_to(to, lii_json_field(row, "function"), -columns);
         fprintf(to, " %9" PRId64 " %9" PRId64, jobs_number(row, "waiting"), jobs_number(row, "errors"));
         end_with_error(to, row);
         n_errors += jobs_number(row, "errors");
@@ -118,7 +118,7 @@ static void print_destinations(FILE *to, lii_json_value rows, int64_t now_ms)
     for (size_t at = 0, n = 0; lii_json_next(rows, &at, NULL, &row); n++) {
         if (n == 0)
             fprintf(to, "\n%-*s %9s  %-12s  %s\n", columns, "DESTINATION", "RECORDS", "NEXT ATTEMPT", "LAST ERROR");
-        cli_print_text_to(to, cli_member(row, "destination"), -columns);
+        cli_print_text_to(to, lii_json_field(row, "destination"), -columns);
         fprintf(to, " %9" PRId64 "  ", jobs_number(row, "waiting"));
         print_relative(to, jobs_number(row, "due_ms"), now_ms, 12);
         end_with_error(to, row);
@@ -131,21 +131,21 @@ static void print_further_counts(lii_json_value response, int64_t now_ms)
     FILE *to = isatty(STDOUT_FILENO) ? stdout : stderr;
 
     fflush(stdout);
-    print_outbox_counts(to, cli_member(response, "outbox"));
-    print_destinations(to, cli_member(response, "destinations"), now_ms);
+    print_outbox_counts(to, lii_json_field(response, "outbox"));
+    print_destinations(to, lii_json_field(response, "destinations"), now_ms);
     warn_of_uncounted(response, "outbox_error", "The rows of the outbox");
     warn_of_uncounted(response, "destinations_error", "The records for destinations");
     if (jobs_number(response, "quarantined") > 0)
         fprintf(to, "\nQuarantined jobs: %" PRId64 ". The subcommand `quarantine` lists them.\n",
                 jobs_number(response, "quarantined"));
-    else if (cli_member(response, "quarantined").type == LII_JSON_NULL)
+    else if (lii_json_field(response, "quarantined").type == LII_JSON_NULL)
         fprintf(stderr, "The quarantine cannot be read; the subcommand `quarantine` says why.\n");
 }
 
 void jobs_print_counts(lii_json_value response)
 {
     static const char *const states[] = { "due", "scheduled", "retrying", "running", "failed" };
-    lii_json_value rows = cli_member(response, "functions");
+    lii_json_value rows = lii_json_field(response, "functions");
     int64_t now_ms = jobs_number(response, "now_ms");
     int columns = measure_names(rows, "function");
     lii_json_value row;
@@ -156,12 +156,12 @@ void jobs_print_counts(lii_json_value response)
         int64_t oldest_ms = jobs_number(row, "oldest_due_ms");
         char age[SPAN_SIZE] = "-";
 
-        cli_print_text(cli_member(row, "function"), -columns);
+        cli_print_text(lii_json_field(row, "function"), -columns);
         for (size_t i = 0; i < sizeof states / sizeof states[0]; i++)
             printf(" %9" PRId64, jobs_number(row, states[i]));
         if (oldest_ms > 0)
             format_span(now_ms - oldest_ms, age);
-        printf("  %10s  %s\n", age, cli_member(row, "paused").type == LII_JSON_TRUE ? "yes" : "no");
+        printf("  %10s  %s\n", age, lii_json_field(row, "paused").type == LII_JSON_TRUE ? "yes" : "no");
     }
     print_further_counts(response, now_ms);
 }
@@ -169,8 +169,8 @@ void jobs_print_counts(lii_json_value response)
 /* A negative width pads the column. */
 static void print_preview(lii_json_value row, int width)
 {
-    if (cli_member(row, "payload").type == LII_JSON_STRING)
-        cli_print_text(cli_member(row, "payload"), width);
+    if (lii_json_field(row, "payload").type == LII_JSON_STRING)
+        cli_print_text(lii_json_field(row, "payload"), width);
     else
         printf("%*s", width < 0 ? width : 0, "(binary)");
 }
@@ -180,17 +180,17 @@ static void print_row(lii_json_value job, int columns, int64_t now_ms)
     int64_t due_ms = jobs_number(job, "due_ms");
     int has_error = has_text(job, "error_type") || has_text(job, "error_message");
 
-    cli_print_text(cli_member(job, "id"), -(LI_ID_TEXT_SIZE + 1));
-    cli_print_text(cli_member(job, "function"), -(columns + 2));
-    cli_print_text(cli_member(job, "state"), -9);
+    cli_print_text(lii_json_field(job, "id"), -(LI_ID_TEXT_SIZE + 1));
+    cli_print_text(lii_json_field(job, "function"), -(columns + 2));
+    cli_print_text(lii_json_field(job, "state"), -9);
     printf("  %8" PRId64 "  ", jobs_number(job, "attempts"));
     print_relative(stdout, due_ms > 0 ? due_ms : jobs_number(job, "failed_ms"), now_ms, 13);
     print_preview(job, has_error ? -PAYLOAD_COLUMNS : PAYLOAD_COLUMNS);
     if (has_error) {
         printf("  ");
-        cli_print_text(cli_member(job, "error_type"), ERROR_COLUMNS);
+        cli_print_text(lii_json_field(job, "error_type"), ERROR_COLUMNS);
         printf("%s", has_text(job, "error_type") ? ": " : "");
-        cli_print_ends(stdout, cli_member(job, "error_message"), ERROR_COLUMNS);
+        cli_print_ends(stdout, lii_json_field(job, "error_message"), ERROR_COLUMNS);
     }
     putchar('\n');
 }
@@ -209,7 +209,7 @@ static void end_page(lii_json_value response, size_t n_rows, const char *if_empt
 
 void jobs_print_list(lii_json_value response)
 {
-    lii_json_value rows = cli_member(response, "jobs");
+    lii_json_value rows = lii_json_field(response, "jobs");
     int64_t now_ms = jobs_number(response, "now_ms");
     int columns = measure_names(rows, "function");
     lii_json_value row;
@@ -226,7 +226,7 @@ void jobs_print_list(lii_json_value response)
 
 void jobs_print_outbox(lii_json_value response)
 {
-    lii_json_value rows = cli_member(response, "rows");
+    lii_json_value rows = lii_json_field(response, "rows");
     int columns = measure_names(rows, "function");
     int id_columns = measure_names(rows, "id");
     lii_json_value row;
@@ -236,8 +236,8 @@ void jobs_print_outbox(lii_json_value response)
         if (n == 0)
             printf("%-*s  %-*s  %-*s  %s\n", id_columns, "ID", columns, "FUNCTION", PAYLOAD_COLUMNS, "PAYLOAD",
                    "ERROR");
-        cli_print_text(cli_member(row, "id"), -(id_columns + 2));
-        cli_print_text(cli_member(row, "function"), -(columns + 2));
+        cli_print_text(lii_json_field(row, "id"), -(id_columns + 2));
+        cli_print_text(lii_json_field(row, "function"), -(columns + 2));
         print_preview(row, -PAYLOAD_COLUMNS);
         end_with_error(stdout, row);
     }
@@ -246,7 +246,7 @@ void jobs_print_outbox(lii_json_value response)
 
 void jobs_print_records(lii_json_value response)
 {
-    lii_json_value rows = cli_member(response, "records");
+    lii_json_value rows = lii_json_field(response, "records");
     int columns = measure_names(rows, "function");
     lii_json_value row;
     size_t n = 0;
@@ -255,9 +255,9 @@ void jobs_print_records(lii_json_value response)
         if (n == 0)
             printf("%-36s  %-*s  %-36s  %8s  %-12s  %s\n", "ID", columns, "FUNCTION", "JOB", "ATTEMPTS", "NEXT ATTEMPT",
                    "LAST ERROR");
-        cli_print_text(cli_member(row, "id"), -(LI_ID_TEXT_SIZE + 1));
-        cli_print_text(cli_member(row, "function"), -(columns + 2));
-        cli_print_text(cli_member(row, "request_id"), -(LI_ID_TEXT_SIZE + 1));
+        cli_print_text(lii_json_field(row, "id"), -(LI_ID_TEXT_SIZE + 1));
+        cli_print_text(lii_json_field(row, "function"), -(columns + 2));
+        cli_print_text(lii_json_field(row, "request_id"), -(LI_ID_TEXT_SIZE + 1));
         printf("%8" PRId64 "  ", jobs_number(row, "attempts"));
         print_relative(stdout, jobs_number(row, "due_ms"), jobs_number(response, "now_ms"), 12);
         end_with_error(stdout, row);
@@ -286,14 +286,14 @@ static size_t normalize_lines(char *text, size_t len)
 /* Prints a whole text. Its further lines are indented like the first. */
 static void print_field(const char *label, lii_json_value job, const char *name)
 {
-    lii_json_value value = cli_member(job, name);
+    lii_json_value value = lii_json_field(job, name);
     char encoded_name[40];
     char *text;
     size_t len;
 
     snprintf(encoded_name, sizeof encoded_name, "%s_base64", name);
     if (value.type != LII_JSON_STRING)
-        value = cli_member(job, encoded_name);
+        value = lii_json_field(job, encoded_name);
     if (value.type != LII_JSON_STRING || value.len == 2)
         return;
     printf("%-*s%s", LABEL_COLUMNS, label, has_text(job, encoded_name) ? "(base64) " : "");
@@ -324,7 +324,7 @@ static void print_time(const char *label, int64_t ms, int64_t now_ms)
 
 void jobs_print_job(lii_json_value response)
 {
-    lii_json_value job = cli_member(response, "job");
+    lii_json_value job = lii_json_field(response, "job");
     int64_t now_ms = jobs_number(response, "now_ms");
 
     print_field("ID", job, "id");

@@ -29,7 +29,7 @@ static int walk_quarantine(quarantine_walk *walk, const char *op,
 
     do {
         lii_json_value page = jobs_ask(walk->client, request);
-        lii_json_value rows = cli_member(page, "rows");
+        lii_json_value rows = lii_json_field(page, "rows");
         lii_json_value row;
 
         if (page.type == LII_JSON_NONE)
@@ -48,7 +48,7 @@ static int walk_quarantine(quarantine_walk *walk, const char *op,
 
 static int is_intact(lii_json_value row)
 {
-    return cli_member(row, "intact").type == LII_JSON_TRUE;
+    return lii_json_field(row, "intact").type == LII_JSON_TRUE;
 }
 
 static void print_quarantined(quarantine_walk *walk, lii_json_value row)
@@ -62,11 +62,11 @@ static void print_quarantined(quarantine_walk *walk, lii_json_value row)
     if (walk->n_rows == 0)
         printf("%-36s  %-*s  %-20s  %-7s  %s\n", "ID", NAME_COLUMNS, "FUNCTION", "QUARANTINED", "STATE", "PAYLOAD");
     lii_time_s((uint64_t)jobs_number(row, "quarantined_ms"), date);
-    cli_print_text(cli_member(row, "id"), -(LI_ID_TEXT_SIZE + 1));
-    cli_print_text(cli_member(row, "function"), -NAME_COLUMNS);
+    cli_print_text(lii_json_field(row, "id"), -(LI_ID_TEXT_SIZE + 1));
+    cli_print_text(lii_json_field(row, "function"), -NAME_COLUMNS);
     printf("  %-20s  %s", date, is_intact(row) ? "intact   " : "damaged");
-    if (cli_member(row, "payload").type == LII_JSON_STRING)
-        cli_print_text(cli_member(row, "payload"), PREVIEW_COLUMNS);
+    if (lii_json_field(row, "payload").type == LII_JSON_STRING)
+        cli_print_text(lii_json_field(row, "payload"), PREVIEW_COLUMNS);
     else if (is_intact(row))
         printf("(binary)");
     putchar('\n');

@@ -34,7 +34,7 @@ static int collect_records(record_removal *removal)
 
     do {
         lii_json_value page = jobs_ask(removal->client, request);
-        lii_json_value rows = cli_member(page, "records");
+        lii_json_value rows = lii_json_field(page, "records");
         char id[LI_ID_TEXT_SIZE];
         lii_json_value row;
 
@@ -50,7 +50,7 @@ static int collect_records(record_removal *removal)
 /* With --all, a record that has been delivered meanwhile is no error. */
 static void report_removal(record_removal *removal, lii_json_value result)
 {
-    lii_json_value error = cli_member(result, "error");
+    lii_json_value error = lii_json_field(result, "error");
     char id[LI_ID_TEXT_SIZE];
     char text[200];
 
@@ -83,7 +83,7 @@ static int discard_collected(record_removal *removal)
         lii_json_value result;
 
         request.n_ids = n - first < RECORD_BATCH ? n - first : RECORD_BATCH;
-        results = cli_member(jobs_ask(removal->client, request), "results");
+        results = lii_json_field(jobs_ask(removal->client, request), "results");
         if (results.type == LII_JSON_NONE)
             return CLI_FAILED;
         for (size_t at = 0; lii_json_next(results, &at, NULL, &result);)

@@ -40,14 +40,9 @@ struct lii_retry_run {
 
 /* ---- requests and responses */
 
-static lii_json_value retry_member(lii_json_value object, const char *name)
-{
-    return lii_json_get(object, name, LI_Z);
-}
-
 static int64_t retry_number(lii_json_value object, const char *name, int64_t otherwise)
 {
-    lii_json_value value = retry_member(object, name);
+    lii_json_value value = lii_json_field(object, name);
     int64_t number;
 
     return value.type == LII_JSON_NUMBER && lii_json_i64(value, &number) == 0 ? number : otherwise;
@@ -55,7 +50,7 @@ static int64_t retry_number(lii_json_value object, const char *name, int64_t oth
 
 static char *retry_text(lii_json_value object, const char *name, char *out, size_t size)
 {
-    lii_json_value value = retry_member(object, name);
+    lii_json_value value = lii_json_field(object, name);
 
     memset(out, 0, size);
     if (value.type == LII_JSON_STRING)
@@ -87,7 +82,7 @@ static li_status status_named(const char *name)
 /* Returns LI_OK unless the response has the member `error`. */
 static li_status read_retry_error(lii_json_value response, li_error *err)
 {
-    lii_json_value error = retry_member(response, "error");
+    lii_json_value error = lii_json_field(response, "error");
     char message[sizeof err->text];
     char name[40];
 
@@ -151,12 +146,12 @@ static void add_retry_job(lii_retry_run *run, lii_json_value listed)
 {
     static const char *const key_parts[] = { "function", "qualifier", "unique_key", "unique_key_base64" };
     retry_job job = { .id = retry_id(listed, "id"), .key_at = run->keys.len };
-    int has_key = retry_member(listed, "unique_key").len != strlen("\"\"");
+    int has_key = lii_json_field(listed, "unique_key").len != strlen("\"\"");
 
     job.first_sent_ms = retry_number(listed, "first_sent_ms", 0);
     job.sequence = retry_number(listed, "sequence", 0);
     for (size_t i = 0; has_key && i < sizeof key_parts / sizeof key_parts[0]; i++) {
-        lii_json_value part = retry_member(listed, key_parts[i]);
+        lii_json_value part = lii_json_field(listed, key_parts[i]);
 
         lii_buf_add(&run->keys, part.ptr, part.len);
         lii_buf_add_byte(&run->keys, ',');
@@ -183,7 +178,7 @@ static li_status collect_function(lii_retry_run *run, const char *function, li_e
         if (status != LI_OK)
             return status;
         retry_text(page, "cursor", cursor, sizeof cursor);
-        page = retry_member(page, "jobs");
+        page = lii_json_field(page, "jobs");
         for (size_t at = 0; lii_json_next(page, &at, NULL, &listed);)
             add_retry_job(run, listed);
     } while (cursor[0]);
@@ -203,7 +198,7 @@ static li_status collect_all_functions(lii_retry_run *run, li_error *err)
     status = ask_for_retry(run, &counts, err);
     if (status != LI_OK)
         return status;
-    counts = retry_member(counts, "functions");
+    counts = lii_json_field(counts, "functions");
     lii_buf_init(&names, run->client.allocator);
     for (size_t at = 0; lii_json_next(counts, &at, NULL, &row);)
         if (retry_number(row, "failed", 0) > 0)
@@ -231,7 +226,7 @@ static li_status collect_job(lii_retry_run *run, const li_id *id, li_error *err)
     lii_json_key(&run->out, "id");
     put_retry_id(run, id);
     status = send_retry_request(run, &response, err);
-    job = retry_member(response, "job");
+    job = lii_json_field(response, "job");
     shown = read_retry_error(response, NULL);
     if (shown != LI_OK && shown != LI_E_NOT_FOUND && shown != LI_E_CORRUPT)
         return read_retry_error(response, err);
@@ -342,7 +337,7 @@ static li_status queue_retry_batch(lii_retry_run *run, li_error *err)
     status = ask_for_retry(run, &results, err);
     if (status != LI_OK)
         return status;
-    results = retry_member(results, "results");
+    results = lii_json_field(results, "results");
     for (size_t i = 0; i < run->n_batch; i++) {
         if (!lii_json_next(results, &at, NULL, &result))
             return lii_error(err, LI_E_UNKNOWN, LI_DETAIL_NONE, NULL, "the response lacks the result of a job");

@@ -16,16 +16,11 @@ typedef struct reader {
     const char *wanted;
 } reader;
 
-static lii_json_value get(lii_json_value object, const char *name)
-{
-    return lii_json_get(object, name, strlen(name));
-}
-
 /* A member of the type that it has to be; NONE when it is absent or null. What has another is not dropped, it is
  * refused. */
 static lii_json_value take(reader *r, lii_json_value object, const char *name, int32_t type)
 {
-    lii_json_value v = get(object, name);
+    lii_json_value v = lii_json_field(object, name);
     lii_json_value none = { NULL, 0, LII_JSON_NONE };
 
     if (v.type == type)
@@ -101,8 +96,8 @@ static void take_update(reader *r, lii_json_value given, lii_update *u)
     lii_json_value options;
     lii_json_value error = take(r, given, "Error", LII_JSON_OBJECT);
 
-    u->type = take_name(get(given, "Type"), lii_operation_names);
-    u->action = take_name(get(given, "Action"), lii_action_names);
+    u->type = take_name(lii_json_field(given, "Type"), lii_operation_names);
+    u->action = take_name(lii_json_field(given, "Action"), lii_action_names);
     u->id = take_text(r, given, "Id");
     u->name = take_printable(r, given, "Name");
     u->sub_type = take_text(r, given, "SubType");
@@ -119,7 +114,7 @@ static void take_update(reader *r, lii_json_value given, lii_update *u)
     u->seconds = take_number(r, options, seconds_of[u->type]);
     if (u->type == LII_TYPE_CALLBACK)
         u->heartbeat_s = take_number(r, options, "HeartbeatTimeoutSeconds");
-    u->replays_children = get(options, "ReplayChildren").type == LII_JSON_TRUE;
+    u->replays_children = lii_json_field(options, "ReplayChildren").type == LII_JSON_TRUE;
     if (u->type == LII_TYPE_CHAINED_INVOKE) {
         u->function = take_text(r, options, "FunctionName");
         u->tenant = take_text(r, options, "TenantId");

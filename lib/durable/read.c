@@ -5,11 +5,6 @@
 #include "durable/execution.h"
 #include "json/scan.h"
 
-static lii_json_value get(lii_json_value object, const char *name)
-{
-    return lii_json_get(object, name, strlen(name));
-}
-
 /* texts has room for the whole event: it does not move. */
 static li_slice read_text(lii_buf *texts, lii_json_value v)
 {
@@ -23,7 +18,7 @@ static li_slice read_text(lii_buf *texts, lii_json_value v)
 
 static uint64_t read_number(lii_json_value object, const char *name)
 {
-    lii_json_value v = get(object, name);
+    lii_json_value v = lii_json_field(object, name);
     int64_t n = 0;
 
     if (v.type == LII_JSON_NUMBER && lii_json_i64(v, &n) == 0 && n > 0)
@@ -49,10 +44,10 @@ static int read_data(lii_buf *texts, lii_json_value details, li_durable_event *e
     size_t i;
 
     for (i = 0; i < 3; i++) {
-        lii_json_value data = get(details, names[i]);
-        lii_json_value payload = get(data, "Payload");
+        lii_json_value data = lii_json_field(details, names[i]);
+        lii_json_value payload = lii_json_field(data, "Payload");
 
-        if (get(data, "Truncated").type == LII_JSON_TRUE && payload.type == LII_JSON_NONE)
+        if (lii_json_field(data, "Truncated").type == LII_JSON_TRUE && payload.type == LII_JSON_NONE)
             return -1;
         if (payload.type == LII_JSON_STRING)
             e->payload = read_text(texts, payload);
@@ -67,18 +62,18 @@ static li_status read_event(lii_buf *texts, lii_json_value given, li_durable_eve
     lii_json_value details, retry;
     char name[64];
 
-    e->kind = read_kind(get(given, "EventType"));
+    e->kind = read_kind(lii_json_field(given, "EventType"));
     e->number = (uint32_t)read_number(given, "EventId");
-    e->id = read_text(texts, get(given, "Id"));
-    e->name = read_text(texts, get(given, "Name"));
-    e->sub_type = read_text(texts, get(given, "SubType"));
-    e->parent_id = read_text(texts, get(given, "ParentId"));
+    e->id = read_text(texts, lii_json_field(given, "Id"));
+    e->name = read_text(texts, lii_json_field(given, "Name"));
+    e->sub_type = read_text(texts, lii_json_field(given, "SubType"));
+    e->parent_id = read_text(texts, lii_json_field(given, "ParentId"));
     snprintf(name, sizeof name, "%sDetails", li_durable_event_name(e->kind));
-    details = get(given, name);
-    retry = get(details, "RetryDetails");
+    details = lii_json_field(given, name);
+    retry = lii_json_field(details, "RetryDetails");
     e->attempt = (uint32_t)read_number(retry, "CurrentAttempt");
     e->seconds = read_number(retry, "NextAttemptDelaySeconds");
-    e->target = read_text(texts, get(details, "CallbackId"));
+    e->target = read_text(texts, lii_json_field(details, "CallbackId"));
     if (e->kind == LI_DURABLE_INVOCATION_COMPLETED || read_data(texts, details, e) == 0)
         return LI_OK;
     return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, e->name.ptr, e->name.len,
@@ -100,7 +95,7 @@ li_status lii_history_read(li_slice json, const li_allocator *allocator, lii_eve
     if (status != LI_OK)
         return status;
     root = lii_json_root(json.ptr, json.len);
-    events = get(root, "Events");
+    events = lii_json_field(root, "Events");
     if (events.type != LII_JSON_ARRAY)
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s", no_history);
     lii_buf_init(&texts, allocator);
@@ -129,8 +124,8 @@ li_status lii_history_read(li_slice json, const li_allocator *allocator, lii_eve
     lii_buf_fini(&texts);
     if (status == LI_OK && n == 0)
         status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "%s", no_history);
-    if (status == LI_OK && (get(root, "NextMarker").len > 2 || get(root, "NextToken").len > 2) &&
-        get(root, "NextMarker").type != LII_JSON_NULL)
+    if (status == LI_OK && (lii_json_field(root, "NextMarker").len > 2 || lii_json_field(root, "NextToken").len > 2) &&
+        lii_json_field(root, "NextMarker").type != LII_JSON_NULL)
         status = lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
                           "the history goes on after event %u: all of its pages are needed", (unsigned)n);
     return status;

@@ -54,11 +54,6 @@ static li_status take_place(lii_live *l, const li_durable_event *e)
     return lii_table_put(&r->by_place, p->name, strlen(p->name), o, NULL);
 }
 
-static lii_json_value get(lii_json_value object, const char *name)
-{
-    return lii_json_get(object, name, strlen(name));
-}
-
 static li_status take(void *user, const li_durable_event *given, li_error *err)
 {
     li_durable_event changed = *given;
@@ -347,7 +342,7 @@ static int runs_again(const lii_operation *o)
         return 0;
     if (!lii_has_branches(o->sub_type))
         return 1;
-    return get(lii_json_parse(o->result.ptr, o->result.len), "totalCount").type == LII_JSON_NUMBER;
+    return lii_json_field(lii_json_parse(o->result.ptr, o->result.len), "totalCount").type == LII_JSON_NUMBER;
 }
 
 /* What is open in the history stays so: a step that a crash has cut off does not run, and no timer comes due. */
@@ -420,8 +415,8 @@ static li_status run_program(lii_live *l, const program *p, li_error *err)
         return status;
     answer = lii_measured(answer);
     root = lii_json_parse(answer.ptr, answer.len);
-    calls = get(root, "Calls");
-    ended = get(root, "Status");
+    calls = lii_json_field(root, "Calls");
+    ended = lii_json_field(root, "Status");
     if (calls.type != LII_JSON_ARRAY || ended.type != LII_JSON_STRING)
         status = LI_E_JSON;
     lii_buf_init(&text, l->registry->allocator);

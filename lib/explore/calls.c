@@ -73,10 +73,10 @@ uint32_t li_explore_sdk_faults(const char *service, const char *operation, const
 static uint32_t list_sdk_faults(const lii_sdk_state *state, const lii_sdk_request *r, lii_json_value message)
 {
     uint32_t faults = li_explore_sdk_faults(r->service, r->operation, NULL, NULL);
-    int is_real = lii_sdk_member(message, "IsReal").type == LII_JSON_TRUE;
+    int is_real = lii_json_field(message, "IsReal").type == LII_JSON_TRUE;
     int64_t feasible = 0;
 
-    lii_json_i64(lii_sdk_member(message, "Possible"), &feasible);
+    lii_json_i64(lii_json_field(message, "Possible"), &feasible);
     faults &= (uint32_t)feasible & ~(uint32_t)LI_EXPLORE_ENTRY_ERROR;
     if (lii_sdk_find_token(r, NULL))
         faults &= ~(uint32_t)LI_EXPLORE_RESEND;
@@ -114,7 +114,7 @@ static void write_throttling(const lii_sdk_request *r, lii_buf *out)
 static void announce_request(lii_sdk_state *state, li_invocation *invocation, const lii_sdk_request *r,
                              lii_json_value message, lii_buf *out)
 {
-    lii_json_value line = lii_sdk_member(message, "Where");
+    lii_json_value line = lii_json_field(message, "Where");
     char what[sizeof r->service + sizeof r->operation];
     char where[256] = "";
     uint32_t fault;
@@ -131,7 +131,7 @@ static void announce_request(lii_sdk_state *state, li_invocation *invocation, co
 li_status lii_sdk_announce(lii_sdk_state *state, li_invocation *invocation, lii_json_value message, lii_buf *out)
 {
     lii_sdk_request r;
-    int is_read = lii_sdk_request_read(&r, lii_sdk_member(message, "Announce"));
+    int is_read = lii_sdk_request_read(&r, lii_json_field(message, "Announce"));
 
     if (is_read)
         announce_request(state, invocation, &r, message, out);

@@ -312,13 +312,13 @@ static li_status begin_exchange(lii_sdk_state *state, lii_json_value message, li
     lii_buf_init(&e->message, &lii_malloc_allocator);
     lii_buf_init(&e->result, &lii_malloc_allocator);
     lii_buf_init(&e->fresh, &lii_malloc_allocator);
-    lii_sdk_add_value(&e->message, lii_sdk_member(message, "Send"));
+    lii_sdk_add_value(&e->message, lii_json_field(message, "Send"));
     if (e->message.status != LI_OK ||
         !lii_sdk_request_read(&e->request, lii_json_root(e->message.data, e->message.len))) {
         free_exchange(e);
         return LI_E_NOMEM;
     }
-    lii_json_i64(lii_sdk_member(message, "Fault"), &fault);
+    lii_json_i64(lii_json_field(message, "Fault"), &fault);
     e->number = ++state->n_exchanges;
     e->state = state;
     e->fault = (uint32_t)fault;
@@ -334,12 +334,12 @@ static li_status continue_exchange(lii_sdk_state *state, lii_json_value message,
     int64_t number = 0;
     lii_exchange *e;
 
-    lii_json_i64(lii_sdk_member(message, "Exchange"), &number);
+    lii_json_i64(lii_json_field(message, "Exchange"), &number);
     e = lii_table_remove(&state->exchanges, (const char *)&number, sizeof number);
     if (!e)
         return LI_E_INVALID;
     e->reply = out;
-    if (lii_sdk_response_read(&response, lii_sdk_member(message, "Response")))
+    if (lii_sdk_response_read(&response, lii_json_field(message, "Response")))
         e->next(e, &response);
     else
         out->status = LI_E_NOMEM;
@@ -350,9 +350,9 @@ static li_status continue_exchange(lii_sdk_state *state, lii_json_value message,
 
 static li_status take_sdk_message(lii_sdk_state *state, li_invocation *invocation, lii_json_value message, lii_buf *out)
 {
-    if (lii_sdk_member(message, "Announce").type == LII_JSON_OBJECT)
+    if (lii_json_field(message, "Announce").type == LII_JSON_OBJECT)
         return lii_sdk_announce(state, invocation, message, out);
-    if (lii_sdk_member(message, "Send").type == LII_JSON_OBJECT)
+    if (lii_json_field(message, "Send").type == LII_JSON_OBJECT)
         return begin_exchange(state, message, out);
     return continue_exchange(state, message, out);
 }

@@ -80,14 +80,14 @@ static const char *get_entry_code(const batch_call *b, const lii_sdk_request *r)
 
 static size_t count_listed(const batch_call *b, const lii_sdk_request *r)
 {
-    return count_elements(lii_sdk_member(r->input, b->entries), NULL);
+    return count_elements(lii_json_field(r->input, b->entries), NULL);
 }
 
 static void write_listed_rest(const batch_call *b, const lii_sdk_request *r, lii_buf *out)
 {
     lii_sdk_open_without(out, r->input, b->entries);
     lii_buf_addf(out, "\"%s\":", b->entries);
-    write_all_but_last(out, lii_sdk_member(r->input, b->entries));
+    write_all_but_last(out, lii_json_field(r->input, b->entries));
     lii_buf_add_byte(out, '}');
 }
 
@@ -98,10 +98,10 @@ static void amend_counted(const batch_call *b, const lii_sdk_request *r, const l
     int64_t n_failed = 0;
 
     snprintf(changed, sizeof changed, "%s %s", b->results, b->counter);
-    lii_json_i64(lii_sdk_member(response->output, b->counter), &n_failed);
+    lii_json_i64(lii_json_field(response->output, b->counter), &n_failed);
     lii_sdk_open_without(out, response->output, changed);
     lii_buf_addf(out, "\"%s\":%llu,\"%s\":", b->counter, (unsigned long long)n_failed + 1, b->results);
-    open_list(out, lii_sdk_member(response->output, b->results));
+    open_list(out, lii_json_field(response->output, b->results));
     lii_buf_addf(out, "{\"ErrorCode\":\"%s\",\"ErrorMessage\":\"" ENTRY_MESSAGE "\"}]}", get_entry_code(b, r));
 }
 
@@ -109,16 +109,16 @@ static void amend_sqs(const batch_call *b, const lii_sdk_request *r, const lii_s
 {
     lii_json_value last = lii_sdk_no_value();
 
-    count_elements(lii_sdk_member(r->input, b->entries), &last);
+    count_elements(lii_json_field(r->input, b->entries), &last);
     lii_sdk_open_without(out, response->output, "Failed");
-    if (lii_sdk_member(response->output, "Successful").type == LII_JSON_NONE)
+    if (lii_json_field(response->output, "Successful").type == LII_JSON_NONE)
         lii_buf_add_z(out, "\"Successful\":[],");
     lii_buf_add_z(out, "\"Failed\":");
-    open_list(out, lii_sdk_member(response->output, "Failed"));
+    open_list(out, lii_json_field(response->output, "Failed"));
     lii_buf_addf(out, "{\"SenderFault\":false,\"Code\":\"%s\",\"Message\":\"" ENTRY_MESSAGE "\"", get_entry_code(b, r));
-    if (lii_sdk_member(last, "Id").type == LII_JSON_STRING) {
+    if (lii_json_field(last, "Id").type == LII_JSON_STRING) {
         lii_buf_add_z(out, ",\"Id\":");
-        lii_sdk_add_value(out, lii_sdk_member(last, "Id"));
+        lii_sdk_add_value(out, lii_json_field(last, "Id"));
     }
     lii_buf_add_z(out, "}]}");
 }
@@ -132,13 +132,13 @@ typedef struct table_entries {
 
 static lii_json_value list_table_entries(lii_json_value value)
 {
-    return value.type == LII_JSON_OBJECT ? lii_sdk_member(value, "Keys") : value;
+    return value.type == LII_JSON_OBJECT ? lii_json_field(value, "Keys") : value;
 }
 
 /* last is the last table that has an entry. */
 static size_t count_in_tables(const lii_sdk_request *r, table_entries *last)
 {
-    lii_json_value tables = lii_sdk_member(r->input, "RequestItems");
+    lii_json_value tables = lii_json_field(r->input, "RequestItems");
     table_entries table;
     size_t at = 0, n = 0;
 
@@ -168,7 +168,7 @@ static lii_json_value open_other_tables(lii_buf *out, lii_json_value tables, con
 
     snprintf(name, sizeof name, "%.*s", (int)table->name.len - 2, table->name.ptr + 1);
     lii_sdk_open_without(out, tables, name);
-    return lii_sdk_member(tables, name);
+    return lii_json_field(tables, name);
 }
 
 /* Appends a table's name and its options. Its list of entries must follow, and then close_table. */
@@ -196,7 +196,7 @@ static void write_items_rest(const batch_call *b, const lii_sdk_request *r, lii_
     count_in_tables(r, &last);
     lii_sdk_open_without(out, r->input, "RequestItems");
     lii_buf_add_z(out, "\"RequestItems\":");
-    open_other_tables(out, lii_sdk_member(r->input, "RequestItems"), &last);
+    open_other_tables(out, lii_json_field(r->input, "RequestItems"), &last);
     if (count_elements(list_table_entries(last.value), NULL) > 1) {
         open_table_entries(out, &last);
         write_all_but_last(out, list_table_entries(last.value));
@@ -230,9 +230,9 @@ static void amend_items(const batch_call *b, const lii_sdk_request *r, const lii
     count_elements(list_table_entries(last.value), &entry);
     lii_sdk_open_without(out, response->output, "UnprocessedItems UnprocessedKeys Responses");
     if (last.value.type == LII_JSON_OBJECT)
-        write_read_items(out, lii_sdk_member(response->output, "Responses"), &last);
+        write_read_items(out, lii_json_field(response->output, "Responses"), &last);
     lii_buf_addf(out, "\"%s\":", b->results);
-    unprocessed = open_other_tables(out, lii_sdk_member(response->output, b->results), &last);
+    unprocessed = open_other_tables(out, lii_json_field(response->output, b->results), &last);
     open_table_entries(out, &last);
     open_list(out, list_table_entries(unprocessed));
     lii_sdk_add_value(out, entry);
@@ -421,7 +421,7 @@ static const batch_call *find_batch_call(const lii_sdk_request *r)
 
 static int waits_for_function(const lii_sdk_request *r)
 {
-    lii_json_value type = lii_sdk_member(r->headers, "x-amz-invocation-type");
+    lii_json_value type = lii_json_field(r->headers, "x-amz-invocation-type");
 
     if (!lii_sdk_is(r, "lambda", "Invoke"))
         return 0;
@@ -460,7 +460,7 @@ void lii_partial_amend(const lii_sdk_request *r, const lii_sdk_response *respons
 /* The first item has the conflict. */
 static void write_cancellation(const lii_sdk_request *r, lii_buf *body)
 {
-    size_t n = count_elements(lii_sdk_member(r->input, "TransactItems"), NULL);
+    size_t n = count_elements(lii_json_field(r->input, "TransactItems"), NULL);
     size_t i;
 
     lii_buf_add_z(body, "{\"__type\":\"com.amazonaws.dynamodb.v20120810#TransactionCanceledException\","

@@ -54,14 +54,14 @@ static lii_json_value read_object(const lii_buf *text)
 
 int lii_sdk_request_read(lii_sdk_request *r, lii_json_value request)
 {
-    int has_target = read_long_text(lii_sdk_member(request, "Target"), &r->target);
-    int has_body = read_long_text(lii_sdk_member(request, "Body"), &r->body);
+    int has_target = read_long_text(lii_json_field(request, "Target"), &r->target);
+    int has_body = read_long_text(lii_json_field(request, "Body"), &r->body);
     char type[128];
 
-    read_short_text(lii_sdk_member(request, "Service"), r->service, sizeof r->service);
-    read_short_text(lii_sdk_member(request, "Operation"), r->operation, sizeof r->operation);
-    r->headers = lii_sdk_member(request, "Headers");
-    read_short_text(lii_sdk_member(r->headers, "content-type"), type, sizeof type);
+    read_short_text(lii_json_field(request, "Service"), r->service, sizeof r->service);
+    read_short_text(lii_json_field(request, "Operation"), r->operation, sizeof r->operation);
+    r->headers = lii_json_field(request, "Headers");
+    read_short_text(lii_json_field(r->headers, "content-type"), type, sizeof type);
     r->is_form = strstr(type, "x-www-form-urlencoded") != NULL;
     r->input = read_object(&r->body);
     return has_target && has_body;
@@ -75,11 +75,11 @@ void lii_sdk_request_fini(lii_sdk_request *r)
 
 int lii_sdk_response_read(lii_sdk_response *r, lii_json_value response)
 {
-    int has_body = read_long_text(lii_sdk_member(response, "Body"), &r->body);
+    int has_body = read_long_text(lii_json_field(response, "Body"), &r->body);
 
     r->status = 0;
-    lii_json_i64(lii_sdk_member(response, "Status"), &r->status);
-    r->headers = lii_sdk_member(response, "Headers");
+    lii_json_i64(lii_json_field(response, "Status"), &r->status);
+    r->headers = lii_json_field(response, "Headers");
     r->output = read_object(&r->body);
     return has_body;
 }
@@ -180,7 +180,7 @@ static int find_token_pair(const char *service, li_slice form, li_slice *token)
 
 static int find_token_in_body(const lii_sdk_request *r, li_slice *token)
 {
-    int is_rpc = lii_sdk_member(r->headers, "x-amz-target").type == LII_JSON_STRING;
+    int is_rpc = lii_json_field(r->headers, "x-amz-target").type == LII_JSON_STRING;
     size_t n_prefixes = sizeof users_body_prefixes / sizeof users_body_prefixes[0];
 
     if (!is_rpc && has_any_prefix(r->service, users_body_prefixes, n_prefixes))

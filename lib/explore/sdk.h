@@ -100,11 +100,6 @@ static inline void lii_sdk_add_value(lii_buf *out, lii_json_value value)
     lii_buf_add(out, value.ptr, value.len);
 }
 
-static inline lii_json_value lii_sdk_member(lii_json_value object, const char *name)
-{
-    return lii_json_get(object, name, LI_Z);
-}
-
 static inline lii_json_value lii_sdk_no_value(void)
 {
     return (lii_json_value){ NULL, 0, LII_JSON_NONE };

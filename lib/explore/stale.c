@@ -61,8 +61,8 @@ void lii_stale_free(lii_sdk_state *state)
 /* action is the part of a request that has an Item or a Key. */
 static void note_item_write(lii_sdk_state *state, lii_json_value table, lii_json_value action)
 {
-    lii_json_value key = lii_sdk_member(action, "Key");
-    lii_json_value item = key.type == LII_JSON_OBJECT ? key : lii_sdk_member(action, "Item");
+    lii_json_value key = lii_json_field(action, "Key");
+    lii_json_value item = key.type == LII_JSON_OBJECT ? key : lii_json_field(action, "Item");
     lii_item_write *w;
 
     if (table.type != LII_JSON_STRING || item.type != LII_JSON_OBJECT || count_item_writes(state) == STALE_WRITES_MAX)
@@ -92,22 +92,22 @@ static void note_listed_writes(lii_sdk_state *state, lii_json_value table, lii_j
         if (element.type != LII_JSON_OBJECT || !lii_json_next(element, &first, &kind, &action))
             continue;
         if (!lii_json_text_is(kind, "ConditionCheck", LI_Z))
-            note_item_write(state, table.type == LII_JSON_NONE ? lii_sdk_member(action, "TableName") : table, action);
+            note_item_write(state, table.type == LII_JSON_NONE ? lii_json_field(action, "TableName") : table, action);
     }
 }
 
 int lii_stale_note_writes(lii_exchange *e)
 {
     const lii_sdk_request *r = &e->request;
-    lii_json_value tables = lii_sdk_member(r->input, "RequestItems");
+    lii_json_value tables = lii_json_field(r->input, "RequestItems");
     lii_json_value table, list;
     size_t at = 0;
 
     e->first_write = count_item_writes(e->state);
     if (lii_sdk_is(r, "dynamodb", "PutItem UpdateItem DeleteItem"))
-        note_item_write(e->state, lii_sdk_member(r->input, "TableName"), r->input);
+        note_item_write(e->state, lii_json_field(r->input, "TableName"), r->input);
     if (lii_sdk_is(r, "dynamodb", "TransactWriteItems"))
-        note_listed_writes(e->state, lii_sdk_no_value(), lii_sdk_member(r->input, "TransactItems"));
+        note_listed_writes(e->state, lii_sdk_no_value(), lii_json_field(r->input, "TransactItems"));
     while (lii_sdk_is(r, "dynamodb", "BatchWriteItem") && lii_json_next(tables, &at, &table, &list))
         note_listed_writes(e->state, table, list);
     if (lii_explore_awaits(e->state->engine, LII_EXPLORE_STALE_READS | LII_EXPLORE_STALE_CHECKS))
@@ -155,7 +155,7 @@ static void ask_to_store(lii_exchange *e, const lii_buf *image, lii_exchange_ste
 /* It has the type NONE if the request has failed. */
 static lii_json_value get_image_of_response(const lii_sdk_response *response)
 {
-    lii_json_value item = lii_sdk_member(response->output, "Item");
+    lii_json_value item = lii_json_field(response->output, "Item");
 
     if (response->status != 200)
         return lii_sdk_no_value();
@@ -183,7 +183,7 @@ static int write_item_key(lii_item_write *w, lii_json_value schema)
     size_t at = 0;
 
     while (schema.type == LII_JSON_ARRAY && lii_json_next(schema, &at, NULL, &element)) {
-        lii_json_value name = lii_sdk_member(element, "AttributeName");
+        lii_json_value name = lii_json_field(element, "AttributeName");
         char text[256];
         size_t len = name.type == LII_JSON_STRING ? lii_json_text(name, text, sizeof text) : SIZE_MAX;
 
@@ -201,7 +201,7 @@ static void take_key_schema(lii_exchange *e, const lii_sdk_response *response)
 {
     lii_item_write *w = get_current_write(e);
 
-    if (!write_item_key(w, lii_sdk_member(lii_sdk_member(response->output, "Table"), "KeySchema"))) {
+    if (!write_item_key(w, lii_json_field(lii_json_field(response->output, "Table"), "KeySchema"))) {
         lii_buf_clear(&w->key);
         e->at_write++;
     }
@@ -257,16 +257,16 @@ static int has_key(const lii_item_write *w, lii_json_value key)
 /* read is the part of a request that is about one table. Without a Key or Keys, it may find any item. */
 static int table_read_may_miss(const lii_item_write *w, lii_json_value table, lii_json_value read)
 {
-    lii_json_value keys = lii_sdk_member(read, "Keys");
+    lii_json_value keys = lii_json_field(read, "Keys");
     lii_json_value key;
     size_t at = 0;
 
-    if (lii_sdk_member(read, "ConsistentRead").type == LII_JSON_TRUE)
+    if (lii_json_field(read, "ConsistentRead").type == LII_JSON_TRUE)
         return 0;
     if (!lii_slice_equal(get_bare_table_name(table), get_bare_table_name(value_of_buffer(&w->table))))
         return 0;
     if (keys.type != LII_JSON_ARRAY)
-        return has_key(w, lii_sdk_member(read, "Key"));
+        return has_key(w, lii_json_field(read, "Key"));
     while (lii_json_next(keys, &at, NULL, &key))
         if (has_key(w, key))
             return 1;
@@ -275,12 +275,12 @@ static int table_read_may_miss(const lii_item_write *w, lii_json_value table, li
 
 static int read_may_miss(const lii_sdk_request *r, const lii_item_write *w)
 {
-    lii_json_value tables = lii_sdk_member(r->input, "RequestItems");
+    lii_json_value tables = lii_json_field(r->input, "RequestItems");
     lii_json_value table, read;
     size_t at = 0;
 
     if (tables.type != LII_JSON_OBJECT)
-        return table_read_may_miss(w, lii_sdk_member(r->input, "TableName"), r->input);
+        return table_read_may_miss(w, lii_json_field(r->input, "TableName"), r->input);
     while (lii_json_next(tables, &at, &table, &read))
         if (table_read_may_miss(w, table, read))
             return 1;
@@ -323,8 +323,8 @@ static void write_found_items(const lii_sdk_response *response, lii_buf *out)
     size_t i;
 
     for (i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (lii_sdk_member(response->output, names[i]).type != LII_JSON_NONE)
-            lii_sdk_add_value(out, lii_sdk_member(response->output, names[i]));
+        if (lii_json_field(response->output, names[i]).type != LII_JSON_NONE)
+            lii_sdk_add_value(out, lii_json_field(response->output, names[i]));
 }
 
 static void restore_next_write(lii_exchange *e, const lii_sdk_response *response)

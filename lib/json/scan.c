@@ -169,6 +169,11 @@ lii_json_value lii_json_get(lii_json_value object, const char *name, size_t name
     return found;
 }
 
+lii_json_value lii_json_field(lii_json_value object, const char *name)
+{
+    return lii_json_get(object, name, LI_Z);
+}
+
 static uint32_t hex4(bytes p)
 {
     uint32_t code = 0;

@@ -51,6 +51,7 @@ lii_json_value lii_json_root(const char *text, size_t len);
 lii_json_value lii_json_parse(const char *text, size_t len);
 /* The last member of that name (duplicate keys: the last counts); type NONE when there is none or it is no object. */
 lii_json_value lii_json_get(lii_json_value object, const char *name, size_t name_len);
+lii_json_value lii_json_field(lii_json_value object, const char *name); /* the same for a name that ends in NUL */
 /* Walk: *at starts at 0; each call gives the next element, or member with its key (a string value); 0 at the end. */
 int lii_json_next(lii_json_value container, size_t *at, lii_json_value *key, lii_json_value *value);
 /* A string's text unescaped into out: the length it needs (may be more than out_size; then out is cut). Lone surrogates

@@ -29,11 +29,6 @@ static inline int lii_gateway_is_http(const li_trigger *t)
     return strcmp(t->kind->name, "apigw-http") == 0;
 }
 
-static inline lii_json_value lii_gateway_get(lii_json_value object, const char *name)
-{
-    return lii_json_get(object, name, strlen(name));
-}
-
 static inline li_slice lii_buf_slice(const lii_buf *buf)
 {
     return lii_piece(buf->len ? buf->data : "", buf->len);

@@ -241,7 +241,7 @@ static void write_request(lii_json_writer *w, const li_trigger *t, const lii_occ
     }
     if (h->is_websocket && h->n_parameters == 0)
         lii_buf_add_z(w->out, ",\"queryStringParameters\":{},\"multiValueQueryStringParameters\":{}");
-    if (h->is_websocket && lii_gateway_get(request, "stageVariables").type == LII_JSON_NONE)
+    if (h->is_websocket && lii_json_field(request, "stageVariables").type == LII_JSON_NONE)
         lii_buf_add_z(w->out, ",\"stageVariables\":{}");
     lii_buf_fini(&event);
 }

@@ -25,8 +25,8 @@ static li_status check_iam(const li_allocator *allocator, lii_json_value iam, li
     static const char members[] =
         "userArn:s accountId:s accessKey:s userId:s callerId:s principalOrgId:sz cognitoIdentity:oz";
     static const char principal[] = "arn:[a-z-]+:(iam|sts)::[0-9]{12}:(root|(user|assumed-role|federated-user)/.+)";
-    lii_json_value cognito = lii_gateway_get(iam, "cognitoIdentity");
-    lii_json_value arn = lii_gateway_get(iam, "userArn");
+    lii_json_value cognito = lii_json_field(iam, "cognitoIdentity");
+    lii_json_value arn = lii_json_field(iam, "userArn");
     li_status status = lii_shape_check(iam, members, 1, "iam", LI_DETAIL_NONE, err);
     char text[ARN_BYTES_MAX];
     li_slice given;

@@ -141,7 +141,7 @@ static lii_json_value read_override(const lii_buf *overrides, const char *which,
 {
     lii_json_value none = { NULL, 0, LII_JSON_NONE };
 
-    return overrides->len > 0 ? lii_gateway_get(lii_gateway_get(lii_json_root(overrides->data, overrides->len), which), member) : none;
+    return overrides->len > 0 ? lii_json_field(lii_json_field(lii_json_root(overrides->data, overrides->len), which), member) : none;
 }
 
 static int has_text(lii_json_value template)
@@ -196,7 +196,7 @@ static void write_parameters(const li_trigger *t, const lii_occurrence *o, const
 
 int lii_custom_parameter(const lii_http *h, const char *location, li_slice name, lii_buf *out)
 {
-    lii_json_value map = lii_gateway_get(lii_json_root(h->mapped_parameters.data, h->mapped_parameters.len), location), key, value;
+    lii_json_value map = lii_json_field(lii_json_root(h->mapped_parameters.data, h->mapped_parameters.len), location), key, value;
     size_t at = 0;
 
     while (lii_json_next(map, &at, &key, &value))
@@ -267,7 +267,7 @@ static lii_json_value select_response(const li_trigger *t, const li_trigger_answ
     if (t->is_direct) {
         lii_buf_addf(text, "%d", (int)backend->status);
     } else if (backend->body_len > 0) {
-        message = lii_gateway_get(lii_json_parse(backend->body, backend->body_len), "errorMessage");
+        message = lii_json_field(lii_json_parse(backend->body, backend->body_len), "errorMessage");
         if (message.type == LII_JSON_STRING)
             lii_gateway_text(message, text);
     }
@@ -309,8 +309,8 @@ static int is_binary_response(const li_trigger *t, const li_trigger_answer *back
 /* Converts the body as the guide's table "Content type conversions in API Gateway" says, and applies the template. */
 static li_status map_body(const lii_gateway_scope *s, lii_json_value response, lii_reaction *a, lii_buf *text)
 {
-    lii_json_value type, template = lii_gateway_response_template(lii_gateway_get(response, "responseTemplates"), s->request->state, &type);
-    lii_json_value handling = lii_gateway_get(response, "contentHandling");
+    lii_json_value type, template = lii_gateway_response_template(lii_json_field(response, "responseTemplates"), s->request->state, &type);
+    lii_json_value handling = lii_json_field(response, "contentHandling");
     const lii_http *h = s->request->state;
     int is_binary = is_binary_response(s->route, s->response);
     int wants_binary = handling.type == LII_JSON_STRING ? lii_json_text_is(handling, "CONVERT_TO_BINARY", LI_Z)
@@ -321,7 +321,7 @@ static li_status map_body(const lii_gateway_scope *s, lii_json_value response, l
     text->len = 0;
     lii_gateway_text(type, text);
     lii_http_set_header(a, LII_S("Content-Type"), text->len > 0 ? lii_buf_slice(text) : LII_S("application/json"));
-    lii_gateway_map_headers(s, lii_gateway_get(response, "responseParameters"), a);
+    lii_gateway_map_headers(s, lii_json_field(response, "responseParameters"), a);
     text->len = 0;
     if (!add_converted(has_text(template) ? text : &a->body, lii_slice(s->response->body, s->response->body_len), is_binary && !wants_binary,
                        !is_binary && wants_binary))
@@ -357,7 +357,7 @@ void lii_custom_respond(const li_trigger *t, const lii_occurrence *o, const li_t
 
     lii_buf_init(&text, a->body.allocator);
     response = select_response(t, backend, &text);
-    if (!lii_http_status(lii_gateway_get(response, "statusCode"), &code)) {
+    if (!lii_http_status(lii_json_field(response, "statusCode"), &code)) {
         lii_reaction_malformed(a, "no integration response matches it, and there is no default one");
         if (t->is_direct || backend->status == 202)
             log_unmapped(t, o, backend, a->malformed);

@@ -97,11 +97,11 @@ static void customize(const lii_gateway_scope *scope, lii_json_value response, l
 {
     lii_json_value type;
     lii_json_value template =
-        lii_gateway_response_template(lii_gateway_get(response, "responseTemplates"), scope->request->state, &type);
+        lii_gateway_response_template(lii_json_field(response, "responseTemplates"), scope->request->state, &type);
     int64_t status;
     lii_buf text;
 
-    if (lii_http_status(lii_gateway_get(response, "statusCode"), &status))
+    if (lii_http_status(lii_json_field(response, "statusCode"), &status))
         a->status = (int32_t)status;
     lii_buf_init(&text, a->body.allocator);
     if (template.type == LII_JSON_STRING) {
@@ -115,7 +115,7 @@ static void customize(const lii_gateway_scope *scope, lii_json_value response, l
     if (text.status != LI_OK)
         a->body.status = text.status;
     lii_buf_fini(&text);
-    lii_gateway_map_headers(scope, lii_gateway_get(response, "responseParameters"), a);
+    lii_gateway_map_headers(scope, lii_json_field(response, "responseParameters"), a);
 }
 
 static void fail_http_api(const li_trigger *t, const lii_occurrence *o, lii_reaction *a, const struct error *e)
@@ -161,9 +161,9 @@ void lii_gateway_fail(const li_trigger *t, const lii_occurrence *o, lii_reaction
         return;
     all = lii_option_json(t, "gatewayResponses");
     if (e->type)
-        response = lii_gateway_get(all, e->type);
+        response = lii_json_field(all, e->type);
     if (response.type != LII_JSON_OBJECT)
-        response = lii_gateway_get(all, default_type_of(e));
+        response = lii_json_field(all, default_type_of(e));
     if (response.type != LII_JSON_OBJECT)
         return;
     lii_buf_init(&json, a->body.allocator);

@@ -151,11 +151,11 @@ static int matches_audience(lii_json_value pattern, lii_json_value audience, lii
 
 static lii_json_value either(lii_json_value claims, const char *name, const char *other)
 {
-    lii_json_value value = lii_gateway_get(claims, name);
+    lii_json_value value = lii_json_field(claims, name);
 
     if (value.type != LII_JSON_NONE)
         return value;
-    return lii_gateway_get(claims, other);
+    return lii_json_field(claims, other);
 }
 
 /* Returns NULL, or why the token is refused. */
@@ -163,21 +163,21 @@ static const char *check_claims(const li_trigger *t, lii_json_value jwt, lii_jso
 {
     int64_t now = (int64_t)(li_engine_now_ms(t->engine) / 1000);
     int64_t expiry;
-    lii_json_value scopes = lii_gateway_get(jwt, "scopes");
+    lii_json_value scopes = lii_json_field(jwt, "scopes");
 
-    if (!read_time(lii_gateway_get(claims, "exp"), &expiry))
+    if (!read_time(lii_json_field(claims, "exp"), &expiry))
         return "the token does not have a valid exp claim";
     if (expiry <= now)
         return expired;
-    if (is_in_future(lii_gateway_get(claims, "nbf"), now) || is_in_future(lii_gateway_get(claims, "iat"), now))
+    if (is_in_future(lii_json_field(claims, "nbf"), now) || is_in_future(lii_json_field(claims, "iat"), now))
         return "the token is not valid yet";
-    if (!accepts(lii_gateway_get(jwt, "issuers"), lii_gateway_get(claims, "iss"), '\0', scratch))
+    if (!accepts(lii_json_field(jwt, "issuers"), lii_json_field(claims, "iss"), '\0', scratch))
         return "the token does not have a valid issuer";
-    if (!accepts(lii_gateway_get(jwt, "audience"), either(claims, "aud", "client_id"), '\0', scratch) ||
-        !matches_audience(lii_gateway_get(jwt, "audiencePattern"), lii_gateway_get(claims, "aud"), scratch))
+    if (!accepts(lii_json_field(jwt, "audience"), either(claims, "aud", "client_id"), '\0', scratch) ||
+        !matches_audience(lii_json_field(jwt, "audiencePattern"), lii_json_field(claims, "aud"), scratch))
         return "the token does not have a valid audience";
     if (lii_gateway_is_rest(t) && scopes.type == LII_JSON_NONE &&
-        lii_json_text_is(lii_gateway_get(claims, "token_use"), "access", 6))
+        lii_json_text_is(lii_json_field(claims, "token_use"), "access", 6))
         return "a method without authorization scopes needs an ID token, not an access token";
     if (accepts(scopes, either(claims, "scope", "scp"), ' ', scratch))
         return NULL;
@@ -188,7 +188,7 @@ static const char *check_claims(const li_trigger *t, lii_json_value jwt, lii_jso
 
 static int lacks(lii_json_value claims, const char *name)
 {
-    return lii_gateway_get(claims, name).type == LII_JSON_NONE;
+    return lii_json_field(claims, name).type == LII_JSON_NONE;
 }
 
 static void write_first(lii_json_writer *w, const char *name, lii_json_value list)
@@ -212,9 +212,9 @@ static lii_json_value complete_claims(const li_trigger *t, lii_json_value jwt, l
     lii_json_begin(&w, out);
     lii_json_open(&w, '{');
     if (lacks(given, "iss"))
-        write_first(&w, "iss", lii_gateway_get(jwt, "issuers"));
+        write_first(&w, "iss", lii_json_field(jwt, "issuers"));
     if (lacks(given, "aud") && lacks(given, "client_id"))
-        write_first(&w, "aud", lii_gateway_get(jwt, "audience"));
+        write_first(&w, "aud", lii_json_field(jwt, "audience"));
     if (lacks(given, "iat"))
         lii_json_member_u64(&w, "iat", now);
     if (lacks(given, "exp"))
@@ -333,10 +333,10 @@ static void refuse(const li_trigger *t, const lii_occurrence *o, lii_json_value 
     lii_buf_add_z(header, "Bearer");
     if (why != missing) {
         lii_buf_add_z(header, " scope=\"");
-        join(lii_gateway_get(jwt, "scopes"), ' ', header);
+        join(lii_json_field(jwt, "scopes"), ' ', header);
         if (why == no_scope) {
             lii_buf_addf(header, "\" error=\"insufficient_scope\" error_description=\"%s: [", why);
-            join(lii_gateway_get(jwt, "scopes"), ' ', header);
+            join(lii_json_field(jwt, "scopes"), ' ', header);
             lii_buf_add_z(header, "]\"");
         } else {
             lii_buf_addf(header, "\" error=\"invalid_token\" error_description=\"%s\"", why);
@@ -359,7 +359,7 @@ int lii_gateway_jwt_accepts(const li_trigger *t, const lii_occurrence *o, lii_re
     if (claims.type != LII_JSON_NONE) {
         claims = complete_claims(t, jwt, claims, &token);
         why = NULL;
-    } else if (lii_gateway_value_of(&scope, lii_gateway_get(jwt, "identitySource"), &token) && token.len > 0) {
+    } else if (lii_gateway_value_of(&scope, lii_json_field(jwt, "identitySource"), &token) && token.len > 0) {
         why = read_claims(&token, &claims);
     }
     if (!why)

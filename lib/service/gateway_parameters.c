@@ -235,7 +235,7 @@ void lii_gateway_parameters_response(const li_trigger *t, const lii_occurrence *
     if (map.type == LII_JSON_NONE || a->headers.status != LI_OK)
         return;
     snprintf(code, sizeof code, "%d", (int)a->status);
-    map = lii_gateway_get(map, code);
+    map = lii_json_field(map, code);
     backend.headers = list;
     backend.n_headers = lii_reaction_list_headers(a, list, LII_ANSWER_HEADERS);
     move(&original, &a->headers);

@@ -142,7 +142,7 @@ static void add_path(const lii_http *h, li_slice path, lii_buf *target, lii_buf 
 static void each_parameter(const lii_http *h, const char *location, outgoing *out, lii_buf *text,
                            void (*add)(outgoing *, li_slice, li_slice))
 {
-    lii_json_value map = lii_gateway_get(lii_json_root(h->mapped_parameters.data, h->mapped_parameters.len), location);
+    lii_json_value map = lii_json_field(lii_json_root(h->mapped_parameters.data, h->mapped_parameters.len), location);
     lii_json_value key, value;
     size_t at = 0;
     size_t n;

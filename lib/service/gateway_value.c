@@ -28,7 +28,7 @@ lii_json_value lii_gateway_by_media_type(lii_json_value map, li_slice type)
     while (lii_json_next(map, &at, &key, &value))
         if (key.len == type.len + 2 && strncasecmp(key.ptr + 1, type.ptr, type.len) == 0)
             return value;
-    return lii_gateway_get(map, "$default");
+    return lii_json_field(map, "$default");
 }
 
 lii_json_value lii_gateway_response_template(lii_json_value templates, const lii_http *h, lii_json_value *type)

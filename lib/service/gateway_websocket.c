@@ -131,7 +131,7 @@ static li_status add_mapped(const li_trigger *t, const lii_occurrence *o, const 
     lii_json_close(&w, '}');
     status = text.status;
     if (status == LI_OK) {
-        context = lii_gateway_get(lii_json_root(text.data, params_at), "requestContext");
+        context = lii_json_field(lii_json_root(text.data, params_at), "requestContext");
         status = lii_vtl_render(lii_option_text(t, option),
                                 &(lii_vtl_input){ body, lii_piece(text.data + params_at, text.len - params_at),
                                                   lii_piece(context.ptr, context.len),

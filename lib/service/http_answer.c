@@ -349,11 +349,11 @@ static int32_t take_stream(lii_reaction *a, const li_invoke_result *result)
         return 500;
     }
     metadata = lii_json_root(result->payload, len);
-    status = lii_gateway_get(metadata, "statusCode");
+    status = lii_json_field(metadata, "statusCode");
     if ((!is_absent(status) && !read_status(a, status, &code)) ||
-        !add_multi(a, lii_gateway_get(metadata, "multiValueHeaders"), lii_gateway_get(metadata, "headers")) ||
-        !add_single(a, lii_gateway_get(metadata, "headers"), lii_gateway_get(metadata, "multiValueHeaders")) ||
-        !add_cookies(a, lii_gateway_get(metadata, "cookies")))
+        !add_multi(a, lii_json_field(metadata, "multiValueHeaders"), lii_json_field(metadata, "headers")) ||
+        !add_single(a, lii_json_field(metadata, "headers"), lii_json_field(metadata, "multiValueHeaders")) ||
+        !add_cookies(a, lii_json_field(metadata, "cookies")))
         return 500;
     a->status = (int32_t)code;
     a->verdict = "ok";

@@ -51,20 +51,15 @@ typedef struct loader {
     const char *function;
 } loader;
 
-static lii_json_value member(lii_json_value object, const char *name)
-{
-    return lii_json_get(object, name, strlen(name));
-}
-
 static void load_urls(void *user, const char *json, size_t len)
 {
-    lii_json_value urls = member(lii_json_root(json, len), "Urls");
+    lii_json_value urls = lii_json_field(lii_json_root(json, len), "Urls");
     lii_json_value config;
     const loader *l = user;
     size_t at = 0;
 
     while (lii_json_next(urls, &at, NULL, &config)) {
-        lii_json_value id = member(config, "Id");
+        lii_json_value id = lii_json_field(config, "Id");
         char text[LII_URL_ID + 1] = "";
 
         if (id.type == LII_JSON_STRING && lii_json_text(id, text, LII_URL_ID) == LII_URL_ID)
@@ -158,7 +153,7 @@ static void read_config(void *user, const char *json, size_t len)
 {
     static const char *const names[] = { "Id", "AuthType", "InvokeMode", "Cors" };
     enum { ID, AUTH, MODE, CORS, N };
-    lii_json_value urls = member(lii_url_document(json, len), "Urls");
+    lii_json_value urls = lii_json_field(lii_url_document(json, len), "Urls");
     lii_json_value config, key, of[N];
     search *s = user;
     lii_buf *room = &s->request->path;

@@ -8,11 +8,6 @@ enum { DOCUMENT_TEXT = 2049 }; /* the longest string that is compared, with its 
 static const char condition_operators[] =
     "StringEquals StringNotEquals StringLike StringNotLike ArnEquals ArnNotEquals ArnLike ArnNotLike Bool";
 
-static lii_json_value element(lii_json_value object, const char *name)
-{
-    return lii_json_get(object, name, LI_Z);
-}
-
 static li_slice document_text(lii_json_value string, char out[DOCUMENT_TEXT])
 {
     size_t len = string.type == LII_JSON_STRING ? lii_json_text(string, out, DOCUMENT_TEXT) : 0;
@@ -77,16 +72,16 @@ static li_status check_statement(lii_json_value statement, const char *arn, li_e
 
     if (status != LI_OK)
         return status;
-    effect = element(statement, "Effect");
-    who = element(statement, "Principal");
-    conditions = element(statement, "Condition");
+    effect = lii_json_field(statement, "Effect");
+    who = lii_json_field(statement, "Principal");
+    conditions = lii_json_field(statement, "Condition");
     if (lii_word_place("Allow Deny", ' ', document_text(effect, text)) < 0)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "policy",
                          "The Effect of a statement must be Allow or Deny");
-    if (!are_strings(element(statement, "Action"), 0))
+    if (!are_strings(lii_json_field(statement, "Action"), 0))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "policy",
                          "The Action of a statement must be a string or a list of strings");
-    if (!has_resource(element(statement, "Resource"), arn))
+    if (!has_resource(lii_json_field(statement, "Resource"), arn))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "policy", "The Resource of a statement must match %s", arn);
     if (!lii_slice_is(document_text(who, text), "*"))
         status = check_elements(who, "A Principal other than \"*\"", "AWS Service Federated CanonicalUser", 1, err);
@@ -104,7 +99,7 @@ lii_statement *lii_document_statement(const li_allocator *allocator, lii_json_va
     char id[DOCUMENT_TEXT];
     lii_statement *s;
 
-    given.statement_id = document_text(element(json, "Sid"), id);
+    given.statement_id = document_text(lii_json_field(json, "Sid"), id);
     s = lii_statement_new(allocator, &given, lii_piece(json.ptr, json.len));
     if (s)
         s->is_from_document = 1;
@@ -126,7 +121,8 @@ li_status lii_document_read(const li_allocator *allocator, li_slice json, const 
                          "The policy is not valid JSON at line %u, column %u: %s", error.line, error.column,
                          error.reason);
     status = check_elements(lii_json_root(json.ptr, json.len), "The policy", "Version Id Statement", 0, err);
-    while (status == LI_OK && lii_iam_next(element(lii_json_root(json.ptr, json.len), "Statement"), &at, &statement)) {
+    while (status == LI_OK &&
+           lii_iam_next(lii_json_field(lii_json_root(json.ptr, json.len), "Statement"), &at, &statement)) {
         status = check_statement(statement, arn, err);
         if (status != LI_OK)
             return status;
