@@ -51,7 +51,6 @@ lii_json_value jobs_ask(jobs_client *c, jobs_request request);
 
 /* Copies a string, which is cut to fit. A member that is missing gives "". */
 char *jobs_text(lii_json_value object, const char *name, char *out, size_t size);
-int64_t jobs_number(lii_json_value object, const char *name); /* 0 if it is missing or null */
 
 /* ---- jobs_change.c */
 

@@ -55,7 +55,7 @@ static li_error read_error(lii_json_value member)
 {
     li_error error = LI_ERROR_INIT;
 
-    error.detail = (int32_t)jobs_number(member, "detail");
+    error.detail = (int32_t)lii_json_get_i64(member, "detail", 0);
     jobs_text(member, "message", error.text, sizeof error.text);
     return error;
 }
@@ -100,7 +100,7 @@ static int collect_pages(jobs_client *c, const char *function, lii_buf *jobs)
         if (page.type == LII_JSON_NONE)
             return CLI_FAILED;
         for (size_t at = 0; lii_json_next(rows, &at, NULL, &listed);) {
-            failed_job job = { .failed_ms = jobs_number(listed, "failed_ms") };
+            failed_job job = { .failed_ms = lii_json_get_i64(listed, "failed_ms", 0) };
 
             jobs_text(listed, "id", job.id, sizeof job.id);
             lii_buf_add(jobs, &job, sizeof job);
@@ -122,7 +122,7 @@ static int collect_functions(jobs_client *c, lii_buf *jobs)
 
     lii_buf_init(&names, &lii_malloc_allocator);
     for (size_t at = 0; lii_json_next(rows, &at, NULL, &row);)
-        if (jobs_number(row, "failed") > 0)
+        if (lii_json_get_i64(row, "failed", 0) > 0)
             lii_buf_add(&names, jobs_text(row, "function", name, sizeof name), sizeof name);
     if (names.status != LI_OK)
         status = cli_fail(c->command, "out of memory");

@@ -285,11 +285,3 @@ char *jobs_text(lii_json_value object, const char *name, char *out, size_t size)
         lii_json_text(value, out, size - 1);
     return out;
 }
-
-int64_t jobs_number(lii_json_value object, const char *name)
-{
-    lii_json_value value = lii_json_field(object, name);
-    int64_t number;
-
-    return value.type == LII_JSON_NUMBER && lii_json_i64(value, &number) == 0 ? number : 0;
-}

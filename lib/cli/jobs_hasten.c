@@ -19,7 +19,7 @@ typedef struct run_all {
 static void hasten(run_all *run, jobs_request request, const char *label, const char *unit)
 {
     lii_json_value response = jobs_ask(run->client, request);
-    int64_t n = jobs_number(response, unit);
+    int64_t n = lii_json_get_i64(response, unit, 0);
 
     if (response.type == LII_JSON_NONE)
         run->status = CLI_FAILED;
@@ -44,8 +44,8 @@ static void hasten_functions(run_all *run, lii_json_value rows, const char *stat
         char name[100];
 
         jobs_text(row, "function", name, sizeof name);
-        run->n_scheduled += jobs_number(row, "scheduled");
-        if (jobs_number(row, state) > 0)
+        run->n_scheduled += lii_json_get_i64(row, "scheduled", 0);
+        if (lii_json_get_i64(row, state, 0) > 0)
             hasten(run, (jobs_request){ .op = "run-all", .function = name, .state = state }, name, "jobs");
     }
 }

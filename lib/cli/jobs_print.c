@@ -102,9 +102,9 @@ static void print_outbox_counts(FILE *to, lii_json_value rows)
         if (n == 0)
             fprintf(to, "\n%-*s %9s %9s  %s\n", columns, "OUTBOX", "WAITING", "ERRORS", "ERROR");
         cli_print_text_to(to, lii_json_field(row, "function"), -columns);
-        fprintf(to, " %9" PRId64 " %9" PRId64, jobs_number(row, "waiting"), jobs_number(row, "errors"));
+        fprintf(to, " %9" PRId64 " %9" PRId64, lii_json_get_i64(row, "waiting", 0), lii_json_get_i64(row, "errors", 0));
         end_with_error(to, row);
-        n_errors += jobs_number(row, "errors");
+        n_errors += lii_json_get_i64(row, "errors", 0);
     }
     if (n_errors > 0)
         fputs("The subcommand `outbox` lists the rows that have errors.\n", to);
@@ -119,8 +119,8 @@ static void print_destinations(FILE *to, lii_json_value rows, int64_t now_ms)
         if (n == 0)
             fprintf(to, "\n%-*s %9s  %-12s  %s\n", columns, "DESTINATION", "RECORDS", "NEXT ATTEMPT", "LAST ERROR");
         cli_print_text_to(to, lii_json_field(row, "destination"), -columns);
-        fprintf(to, " %9" PRId64 "  ", jobs_number(row, "waiting"));
-        print_relative(to, jobs_number(row, "due_ms"), now_ms, 12);
+        fprintf(to, " %9" PRId64 "  ", lii_json_get_i64(row, "waiting", 0));
+        print_relative(to, lii_json_get_i64(row, "due_ms", 0), now_ms, 12);
         end_with_error(to, row);
     }
 }
@@ -135,9 +135,9 @@ static void print_further_counts(lii_json_value response, int64_t now_ms)
     print_destinations(to, lii_json_field(response, "destinations"), now_ms);
     warn_of_uncounted(response, "outbox_error", "The rows of the outbox");
     warn_of_uncounted(response, "destinations_error", "The records for destinations");
-    if (jobs_number(response, "quarantined") > 0)
+    if (lii_json_get_i64(response, "quarantined", 0) > 0)
         fprintf(to, "\nQuarantined jobs: %" PRId64 ". The subcommand `quarantine` lists them.\n",
-                jobs_number(response, "quarantined"));
+                lii_json_get_i64(response, "quarantined", 0));
     else if (lii_json_field(response, "quarantined").type == LII_JSON_NULL)
         fprintf(stderr, "The quarantine cannot be read; the subcommand `quarantine` says why.\n");
 }
@@ -146,19 +146,19 @@ void jobs_print_counts(lii_json_value response)
 {
     static const char *const states[] = { "due", "scheduled", "retrying", "running", "failed" };
     lii_json_value rows = lii_json_field(response, "functions");
-    int64_t now_ms = jobs_number(response, "now_ms");
+    int64_t now_ms = lii_json_get_i64(response, "now_ms", 0);
     int columns = measure_names(rows, "function");
     lii_json_value row;
 
     printf("%-*s %9s %9s %9s %9s %9s  %10s  %s\n", columns, "FUNCTION", "DUE", "SCHEDULED", "RETRYING", "RUNNING",
            "FAILED", "OLDEST DUE", "PAUSED");
     for (size_t at = 0; lii_json_next(rows, &at, NULL, &row);) {
-        int64_t oldest_ms = jobs_number(row, "oldest_due_ms");
+        int64_t oldest_ms = lii_json_get_i64(row, "oldest_due_ms", 0);
         char age[SPAN_SIZE] = "-";
 
         cli_print_text(lii_json_field(row, "function"), -columns);
         for (size_t i = 0; i < sizeof states / sizeof states[0]; i++)
-            printf(" %9" PRId64, jobs_number(row, states[i]));
+            printf(" %9" PRId64, lii_json_get_i64(row, states[i], 0));
         if (oldest_ms > 0)
             format_span(now_ms - oldest_ms, age);
         printf("  %10s  %s\n", age, lii_json_field(row, "paused").type == LII_JSON_TRUE ? "yes" : "no");
@@ -177,14 +177,14 @@ static void print_preview(lii_json_value row, int width)
 
 static void print_row(lii_json_value job, int columns, int64_t now_ms)
 {
-    int64_t due_ms = jobs_number(job, "due_ms");
+    int64_t due_ms = lii_json_get_i64(job, "due_ms", 0);
     int has_error = has_text(job, "error_type") || has_text(job, "error_message");
 
     cli_print_text(lii_json_field(job, "id"), -(LI_ID_TEXT_SIZE + 1));
     cli_print_text(lii_json_field(job, "function"), -(columns + 2));
     cli_print_text(lii_json_field(job, "state"), -9);
-    printf("  %8" PRId64 "  ", jobs_number(job, "attempts"));
-    print_relative(stdout, due_ms > 0 ? due_ms : jobs_number(job, "failed_ms"), now_ms, 13);
+    printf("  %8" PRId64 "  ", lii_json_get_i64(job, "attempts", 0));
+    print_relative(stdout, due_ms > 0 ? due_ms : lii_json_get_i64(job, "failed_ms", 0), now_ms, 13);
     print_preview(job, has_error ? -PAYLOAD_COLUMNS : PAYLOAD_COLUMNS);
     if (has_error) {
         printf("  ");
@@ -210,7 +210,7 @@ static void end_page(lii_json_value response, size_t n_rows, const char *if_empt
 void jobs_print_list(lii_json_value response)
 {
     lii_json_value rows = lii_json_field(response, "jobs");
-    int64_t now_ms = jobs_number(response, "now_ms");
+    int64_t now_ms = lii_json_get_i64(response, "now_ms", 0);
     int columns = measure_names(rows, "function");
     lii_json_value row;
     size_t n = 0;
@@ -258,8 +258,8 @@ void jobs_print_records(lii_json_value response)
         cli_print_text(lii_json_field(row, "id"), -(LI_ID_TEXT_SIZE + 1));
         cli_print_text(lii_json_field(row, "function"), -(columns + 2));
         cli_print_text(lii_json_field(row, "request_id"), -(LI_ID_TEXT_SIZE + 1));
-        printf("%8" PRId64 "  ", jobs_number(row, "attempts"));
-        print_relative(stdout, jobs_number(row, "due_ms"), jobs_number(response, "now_ms"), 12);
+        printf("%8" PRId64 "  ", lii_json_get_i64(row, "attempts", 0));
+        print_relative(stdout, lii_json_get_i64(row, "due_ms", 0), lii_json_get_i64(response, "now_ms", 0), 12);
         end_with_error(stdout, row);
     }
     end_page(response, n, JOBS_NO_RECORDS);
@@ -325,16 +325,16 @@ static void print_time(const char *label, int64_t ms, int64_t now_ms)
 void jobs_print_job(lii_json_value response)
 {
     lii_json_value job = lii_json_field(response, "job");
-    int64_t now_ms = jobs_number(response, "now_ms");
+    int64_t now_ms = lii_json_get_i64(response, "now_ms", 0);
 
     print_field("ID", job, "id");
     print_field("Function", job, "function");
     print_field("Qualifier", job, "qualifier");
     print_field("State", job, "state");
-    printf("%-*s%" PRId64 "\n", LABEL_COLUMNS, "Attempts", jobs_number(job, "attempts"));
-    print_time("Queued", jobs_number(job, "accepted_ms"), now_ms);
-    print_time("Due", jobs_number(job, "due_ms"), now_ms);
-    print_time("Failed", jobs_number(job, "failed_ms"), now_ms);
+    printf("%-*s%" PRId64 "\n", LABEL_COLUMNS, "Attempts", lii_json_get_i64(job, "attempts", 0));
+    print_time("Queued", lii_json_get_i64(job, "accepted_ms", 0), now_ms);
+    print_time("Due", lii_json_get_i64(job, "due_ms", 0), now_ms);
+    print_time("Failed", lii_json_get_i64(job, "failed_ms", 0), now_ms);
     print_field("Error type", job, "error_type");
     print_field("Error", job, "error_message");
     print_field("Unique key", job, "unique_key");

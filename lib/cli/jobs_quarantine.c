@@ -61,7 +61,7 @@ static void print_quarantined(quarantine_walk *walk, lii_json_value row)
     }
     if (walk->n_rows == 0)
         printf("%-36s  %-*s  %-20s  %-7s  %s\n", "ID", NAME_COLUMNS, "FUNCTION", "QUARANTINED", "STATE", "PAYLOAD");
-    lii_time_s((uint64_t)jobs_number(row, "quarantined_ms"), date);
+    lii_time_s((uint64_t)lii_json_get_i64(row, "quarantined_ms", 0), date);
     cli_print_text(lii_json_field(row, "id"), -(LI_ID_TEXT_SIZE + 1));
     cli_print_text(lii_json_field(row, "function"), -NAME_COLUMNS);
     printf("  %-20s  %s", date, is_intact(row) ? "intact   " : "damaged");

@@ -132,7 +132,7 @@ static li_status retry_batch(page_server *s, lii_buf *response, int *is_done, li
 static enum MHD_Result retry_all(page_server *s, struct MHD_Connection *connection, lii_json_value request)
 {
     const lii_retry_client client = jobs_retry_client(s->client);
-    int64_t run = jobs_number(request, "run");
+    int64_t run = lii_json_get_i64(request, "run", 0);
     li_error err = LI_ERROR_INIT;
     li_status status = LI_OK;
     enum MHD_Result result;

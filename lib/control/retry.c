@@ -40,14 +40,6 @@ struct lii_retry_run {
 
 /* ---- requests and responses */
 
-static int64_t retry_number(lii_json_value object, const char *name, int64_t otherwise)
-{
-    lii_json_value value = lii_json_field(object, name);
-    int64_t number;
-
-    return value.type == LII_JSON_NUMBER && lii_json_i64(value, &number) == 0 ? number : otherwise;
-}
-
 static char *retry_text(lii_json_value object, const char *name, char *out, size_t size)
 {
     lii_json_value value = lii_json_field(object, name);
@@ -90,7 +82,7 @@ static li_status read_retry_error(lii_json_value response, li_error *err)
         return LI_OK;
     retry_text(error, "status", name, sizeof name);
     retry_text(error, "message", message, sizeof message);
-    return lii_error(err, status_named(name), (int32_t)retry_number(error, "detail", 0), NULL, "%s", message);
+    return lii_error(err, status_named(name), (int32_t)lii_json_get_i64(error, "detail", 0), NULL, "%s", message);
 }
 
 static void begin_retry_request(lii_retry_run *run, const char *op)
@@ -148,8 +140,8 @@ static void add_retry_job(lii_retry_run *run, lii_json_value listed)
     retry_job job = { .id = retry_id(listed, "id"), .key_at = run->keys.len };
     int has_key = lii_json_field(listed, "unique_key").len != strlen("\"\"");
 
-    job.first_sent_ms = retry_number(listed, "first_sent_ms", 0);
-    job.sequence = retry_number(listed, "sequence", 0);
+    job.first_sent_ms = lii_json_get_i64(listed, "first_sent_ms", 0);
+    job.sequence = lii_json_get_i64(listed, "sequence", 0);
     for (size_t i = 0; has_key && i < sizeof key_parts / sizeof key_parts[0]; i++) {
         lii_json_value part = lii_json_field(listed, key_parts[i]);
 
@@ -201,7 +193,7 @@ static li_status collect_all_functions(lii_retry_run *run, li_error *err)
     counts = lii_json_field(counts, "functions");
     lii_buf_init(&names, run->client.allocator);
     for (size_t at = 0; lii_json_next(counts, &at, NULL, &row);)
-        if (retry_number(row, "failed", 0) > 0)
+        if (lii_json_get_i64(row, "failed", 0) > 0)
             lii_buf_add(&names, retry_text(row, "function", name, sizeof name), sizeof name);
     if (names.status != LI_OK)
         status = lii_no_memory(err, "the functions");

@@ -16,16 +16,6 @@ static li_slice read_text(lii_buf *texts, lii_json_value v)
     return lii_slice(at, (size_t)(texts->data + texts->len - at));
 }
 
-static uint64_t read_number(lii_json_value object, const char *name)
-{
-    lii_json_value v = lii_json_field(object, name);
-    int64_t n = 0;
-
-    if (v.type == LII_JSON_NUMBER && lii_json_i64(v, &n) == 0 && n > 0)
-        return (uint64_t)n;
-    return 0;
-}
-
 static int32_t read_kind(lii_json_value type)
 {
     int32_t kind;
@@ -63,7 +53,7 @@ static li_status read_event(lii_buf *texts, lii_json_value given, li_durable_eve
     char name[64];
 
     e->kind = read_kind(lii_json_field(given, "EventType"));
-    e->number = (uint32_t)read_number(given, "EventId");
+    e->number = (uint32_t)lii_json_get_count(given, "EventId");
     e->id = read_text(texts, lii_json_field(given, "Id"));
     e->name = read_text(texts, lii_json_field(given, "Name"));
     e->sub_type = read_text(texts, lii_json_field(given, "SubType"));
@@ -71,8 +61,8 @@ static li_status read_event(lii_buf *texts, lii_json_value given, li_durable_eve
     snprintf(name, sizeof name, "%sDetails", li_durable_event_name(e->kind));
     details = lii_json_field(given, name);
     retry = lii_json_field(details, "RetryDetails");
-    e->attempt = (uint32_t)read_number(retry, "CurrentAttempt");
-    e->seconds = read_number(retry, "NextAttemptDelaySeconds");
+    e->attempt = (uint32_t)lii_json_get_count(retry, "CurrentAttempt");
+    e->seconds = lii_json_get_count(retry, "NextAttemptDelaySeconds");
     e->target = read_text(texts, lii_json_field(details, "CallbackId"));
     if (e->kind == LI_DURABLE_INVOCATION_COMPLETED || read_data(texts, details, e) == 0)
         return LI_OK;

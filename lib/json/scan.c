@@ -397,3 +397,17 @@ LII_COLD int lii_json_i64(lii_json_value number, int64_t *out)
         *out = (int64_t)n;
     return 0;
 }
+
+int64_t lii_json_get_i64(lii_json_value object, const char *name, int64_t otherwise)
+{
+    int64_t number;
+
+    return lii_json_i64(lii_json_field(object, name), &number) == 0 ? number : otherwise;
+}
+
+uint64_t lii_json_get_count(lii_json_value object, const char *name)
+{
+    int64_t number = lii_json_get_i64(object, name, 0);
+
+    return number > 0 ? (uint64_t)number : 0;
+}

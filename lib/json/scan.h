@@ -66,5 +66,7 @@ size_t lii_json_unescape(const char *raw, size_t len, char *out);
 int lii_json_text_is(lii_json_value string, const char *text, size_t len);
 /* A whole number in range, however it is written (1000, 1000.0, 1e3): 0, or -1. */
 int lii_json_i64(lii_json_value number, int64_t *out);
+int64_t lii_json_get_i64(lii_json_value object, const char *name, int64_t otherwise); /* such a member, or otherwise */
+uint64_t lii_json_get_count(lii_json_value object, const char *name);                 /* 0 if it is missing or negative */
 
 #endif

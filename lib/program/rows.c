@@ -106,8 +106,5 @@ lii_json_value lii_row_object(li_slice value)
 
 uint64_t lii_row_u64(lii_json_value row, const char *name)
 {
-    int64_t number = 0;
-
-    lii_json_i64(lii_json_get(row, name, LI_Z), &number);
-    return (uint64_t)number;
+    return (uint64_t)lii_json_get_i64(row, name, 0);
 }

@@ -15,14 +15,6 @@ int lii_is_queue_arn(li_slice arn)
     return service != NULL;
 }
 
-static int64_t number_of(lii_json_value object, const char *name)
-{
-    int64_t number = 0;
-
-    lii_json_i64(lii_json_get(object, name, LI_Z), &number);
-    return number;
-}
-
 /* ---- the document */
 
 /* As the function was named: without a qualifier, or with it; $LATEST is left out of a full ARN (ESM-13). */
@@ -90,24 +82,24 @@ static void write_on_failure(lii_json_writer *w, lii_json_value on_failure)
 static void write_stream(lii_json_writer *w, lii_json_value more, lii_json_value result, int has_all)
 {
     static const char *const positions[] = { "", "LATEST", "TRIM_HORIZON", "AT_TIMESTAMP" };
-    int64_t position = number_of(more, "position");
-    int64_t attempts = number_of(more, "max_attempts");
-    int64_t age_ms = number_of(more, "max_age_ms");
+    int64_t position = lii_json_get_i64(more, "position", 0);
+    int64_t attempts = lii_json_get_i64(more, "max_attempts", 0);
+    int64_t age_ms = lii_json_get_i64(more, "max_age_ms", 0);
     lii_json_value on_failure = lii_json_get(more, "on_failure", LI_Z);
-    int is_halving = number_of(more, "is_halving") != 0;
+    int is_halving = lii_json_get_i64(more, "is_halving", 0) != 0;
     char text[40];
 
     if (position > 0 && position < 4)
         lii_json_member_string(w, "StartingPosition", positions[position], LI_Z);
     if (position == LI_POSITION_TIME) {
-        int64_t at_ms = number_of(more, "position_ms");
+        int64_t at_ms = lii_json_get_i64(more, "position_ms", 0);
         int len = snprintf(text, sizeof text, "%lld.%03lld", (long long)at_ms / 1000, (long long)at_ms % 1000);
 
         lii_json_key(w, "StartingPositionTimestamp");
         lii_json_raw(w, text, (size_t)(at_ms % 1000 ? len : len - 4));
     }
     if (has_all)
-        member_number(w, "ParallelizationFactor", number_of(more, "parallel"));
+        member_number(w, "ParallelizationFactor", lii_json_get_i64(more, "parallel", 0));
     if (has_all || attempts > 0)
         member_number(w, "MaximumRetryAttempts", attempts - 1);
     if (has_all || age_ms > 0)
@@ -117,7 +109,7 @@ static void write_stream(lii_json_writer *w, lii_json_value more, lii_json_value
         lii_json_bool(w, is_halving);
     }
     if (has_all)
-        member_number(w, "TumblingWindowInSeconds", number_of(more, "tumbling_ms") / 1000);
+        member_number(w, "TumblingWindowInSeconds", lii_json_get_i64(more, "tumbling_ms", 0) / 1000);
     if (has_all || on_failure.type == LII_JSON_STRING)
         write_on_failure(w, on_failure);
     lii_json_key(w, "LastProcessingResult");
@@ -211,7 +203,7 @@ static void write_mapping(void *user, const char *settings, size_t len)
     }
     if (is_stream)
         write_stream(w, more, lii_json_get(all, "result", LI_Z), has_all);
-    else if (number_of(all, "is_source_failing")) {
+    else if (lii_json_get_i64(all, "is_source_failing", 0)) {
         /* AWS omits the member for a queue (ESM-21), but the cause must be visible */
         lii_json_key(w, "LastProcessingResult");
         lii_json_raw(w, lii_json_get(all, "result", LI_Z).ptr, lii_json_get(all, "result", LI_Z).len);
@@ -429,10 +421,10 @@ void lii_properties_take(void *user, const char *data, size_t len)
     s->source_arn = lii_slice(x->source, lii_json_text(lii_json_get(all, "source", LI_Z), x->source, sizeof x->source));
     s->function =
         lii_slice(x->function, lii_json_text(lii_json_get(all, "function", LI_Z), x->function, sizeof x->function));
-    s->window_ms = (uint64_t)number_of(all, "window_ms");
-    s->batch_size = (uint32_t)number_of(all, "batch_size");
-    s->max_concurrency = (uint32_t)number_of(all, "max_concurrency");
-    s->response_types = (uint32_t)number_of(all, "response_types");
+    s->window_ms = (uint64_t)lii_json_get_i64(all, "window_ms", 0);
+    s->batch_size = (uint32_t)lii_json_get_i64(all, "batch_size", 0);
+    s->max_concurrency = (uint32_t)lii_json_get_i64(all, "max_concurrency", 0);
+    s->response_types = (uint32_t)lii_json_get_i64(all, "response_types", 0);
     if (filters.type == LII_JSON_ARRAY)
         s->filters = lii_slice(filters.ptr, filters.len);
     x->was_enabled = lii_json_get(all, "enabled", LI_Z).type == LII_JSON_TRUE;
@@ -441,13 +433,13 @@ void lii_properties_take(void *user, const char *data, size_t len)
         s->properties = lii_slice(properties.ptr, properties.len);
     if (more.type != LII_JSON_OBJECT || lii_is_queue_arn(s->source_arn))
         return;
-    s->position = (int32_t)number_of(more, "position");
-    s->position_ms = (uint64_t)number_of(more, "position_ms");
-    s->max_attempts = (uint32_t)number_of(more, "max_attempts");
-    s->max_age_ms = (uint64_t)number_of(more, "max_age_ms");
-    s->parallel = (uint32_t)number_of(more, "parallel");
-    s->is_halving = number_of(more, "is_halving") != 0;
-    s->tumbling_ms = (uint64_t)number_of(more, "tumbling_ms");
+    s->position = (int32_t)lii_json_get_i64(more, "position", 0);
+    s->position_ms = (uint64_t)lii_json_get_i64(more, "position_ms", 0);
+    s->max_attempts = (uint32_t)lii_json_get_i64(more, "max_attempts", 0);
+    s->max_age_ms = (uint64_t)lii_json_get_i64(more, "max_age_ms", 0);
+    s->parallel = (uint32_t)lii_json_get_i64(more, "parallel", 0);
+    s->is_halving = lii_json_get_i64(more, "is_halving", 0) != 0;
+    s->tumbling_ms = (uint64_t)lii_json_get_i64(more, "tumbling_ms", 0);
     if (on_failure.type == LII_JSON_STRING)
         s->on_failure = lii_slice(x->on_failure, lii_json_text(on_failure, x->on_failure, sizeof x->on_failure));
 }

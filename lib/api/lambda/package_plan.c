@@ -19,11 +19,9 @@ typedef struct zip_plan {
 
 static uint64_t read_number(lii_json_value entry, const char *name)
 {
-    int64_t number;
+    int64_t number = lii_json_get_i64(entry, name, -1);
 
-    if (lii_json_i64(lii_json_get(entry, name, LI_Z), &number) != 0 || number < 0)
-        return UINT32_MAX;
-    return (uint64_t)number;
+    return number < 0 ? UINT32_MAX : (uint64_t)number;
 }
 
 /* Returns the length of the whole string, which may not fit. */

@@ -16,16 +16,6 @@ static void read_text(lii_json_value object, const char *name, char *out, size_t
     out[len < out_size ? len : out_size - 1] = '\0';
 }
 
-static uint64_t read_number(lii_json_value object, const char *name)
-{
-    lii_json_value value = lii_json_get(object, name, LI_Z);
-    int64_t number = 0;
-
-    if (value.type != LII_JSON_NUMBER || lii_json_i64(value, &number) != 0 || number < 0)
-        return 0;
-    return (uint64_t)number;
-}
-
 void lii_failed_row_set_type(lii_failed_row *row, li_slice document)
 {
     read_text(lii_json_parse(document.ptr, document.len), "errorType", row->error_type, sizeof row->error_type);
@@ -64,13 +54,13 @@ void lii_failed_row_read(li_slice value, lii_failed_row *row)
     read_text(root, "qualifier", row->qualifier, sizeof row->qualifier);
     read_text(root, "errorType", row->error_type, sizeof row->error_type);
     read_text(root, "errorMessage", row->error_message, sizeof row->error_message);
-    row->accepted_ms = read_number(root, "acceptedMs");
-    row->failed_ms = read_number(root, "failedMs");
-    row->payload_len = read_number(root, "payloadBytes");
-    row->attempts = (uint32_t)read_number(root, "attempts");
-    row->condition = (int32_t)read_number(root, "condition");
-    row->not_before_ms = read_number(root, "notBeforeMs");
-    row->origin = (lii_failed_origin){ read_number(root, "firstSentMs"), read_number(root, "sequence") };
+    row->accepted_ms = lii_json_get_count(root, "acceptedMs");
+    row->failed_ms = lii_json_get_count(root, "failedMs");
+    row->payload_len = lii_json_get_count(root, "payloadBytes");
+    row->attempts = (uint32_t)lii_json_get_count(root, "attempts");
+    row->condition = (int32_t)lii_json_get_count(root, "condition");
+    row->not_before_ms = lii_json_get_count(root, "notBeforeMs");
+    row->origin = (lii_failed_origin){ lii_json_get_count(root, "firstSentMs"), lii_json_get_count(root, "sequence") };
     if (row->origin.sequence == 0)
         row->origin = (lii_failed_origin){ row->accepted_ms, row->failed_ms * LII_FAILED_PER_MS };
 }

@@ -14,10 +14,7 @@ static void text_of(const lii_settings_row *row, const char *name, char *out, si
 
 int64_t lii_row_integer(const lii_settings_row *row, const char *name, int64_t standard)
 {
-    lii_json_value v = lii_json_get(row->json, name, strlen(name));
-    int64_t number = standard;
-
-    return v.type == LII_JSON_NUMBER && lii_json_i64(v, &number) == 0 ? number : standard;
+    return lii_json_get_i64(row->json, name, standard);
 }
 
 int lii_row_has_revision(const lii_settings_row *row, const char *revision)

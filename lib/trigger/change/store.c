@@ -191,7 +191,7 @@ static li_status read_row(li_engine *engine, li_slice key, lii_json_value row, l
     li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
     char name[300], kind_name[40], unique_key[KEY_DIGITS_MAX];
     size_t len = lii_json_text(function, name, sizeof name), kind_len = lii_json_text(kind, kind_name, sizeof kind_name);
-    int64_t sequence = 0, created = 0, declared = 0, stored = 0;
+    int64_t sequence = 0, created = 0;
     li_status status = LI_E_INVALID;
     li_trigger *t;
 
@@ -214,10 +214,8 @@ static li_status read_row(li_engine *engine, li_slice key, lii_json_value row, l
     t->is_enabled = lii_json_get(row, "enabled", LI_Z).type == LII_JSON_TRUE;
     t->sequence = (uint64_t)sequence;
     t->created_ms = (uint64_t)created;
-    lii_json_i64(lii_json_get(row, "declared", LI_Z), &declared);        /* 0.1 does not write it */
-    t->declared = (uint32_t)declared;
-    lii_json_i64(lii_json_get(row, "stored_ms", LI_Z), &stored);
-    t->stored_ms = (uint64_t)stored;
+    t->declared = (uint32_t)lii_row_u64(row, "declared");        /* 0.1 does not write it */
+    t->stored_ms = lii_row_u64(row, "stored_ms");
     t->origin = read_origin(t, row);
     t->is_restored = 1;
     *out = t;
