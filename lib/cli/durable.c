@@ -113,14 +113,12 @@ static int list(const request *r)
 static int add_page(lii_buf *out, const cli_reply *reply, char marker[64])
 {
     lii_json_value next;
-    size_t n;
 
     if (lii_json_check(reply->body, reply->body_len, LII_JSON_DEPTH, NULL) != 0)
         return cli_fail("durable", "the server's response is not JSON; check that --endpoint names a lambdainvoked");
     if (!cli_history_add(out, lii_json_root(reply->body, reply->body_len), &next))
         return cli_fail("durable", "the server's response is not an execution history");
-    n = next.type == LII_JSON_STRING ? lii_json_text(next, marker, 63) : 0;
-    marker[n < 64 ? n : 0] = '\0';
+    lii_json_copy_whole(next, marker, 64);
     return CLI_OK;
 }
 
@@ -229,7 +227,6 @@ static int replay(const request *r)
     char text[400];
     cli_reply reply;
     lii_buf history;
-    size_t len;
     int status = cli_history_read(r->words[1], &history);
 
     if (status == CLI_OK)
@@ -240,8 +237,7 @@ static int replay(const request *r)
         return status;
     difference = lii_json_field(lii_json_parse(reply.body, reply.body_len), "Difference");
     if (difference.type == LII_JSON_STRING) {
-        len = lii_json_text(difference, text, sizeof text - 1);
-        text[len < sizeof text ? len : sizeof text - 1] = '\0';
+        lii_json_copy(difference, text, sizeof text);
         cli_tame(text);
         status = cli_fail("durable", "%s", text);
     } else {

@@ -255,9 +255,8 @@ void cli_http_message(const cli_reply *reply, char *text, size_t size)
 {
     lii_json_value root = lii_json_parse(reply->body, reply->body_len);
     lii_json_value message = lii_json_get(root, "message", LI_Z);
-    size_t n = lii_json_text(message.type ? message : lii_json_get(root, "Message", LI_Z), text, size - 1);
 
-    text[n < size ? n : size - 1] = '\0';
+    lii_json_copy(message.type ? message : lii_json_get(root, "Message", LI_Z), text, size);
     add_signature_advice(reply, text, size);
 }
 

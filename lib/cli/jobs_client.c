@@ -278,10 +278,5 @@ lii_json_value jobs_ask(jobs_client *c, jobs_request request)
 
 char *jobs_text(lii_json_value object, const char *name, char *out, size_t size)
 {
-    lii_json_value value = lii_json_field(object, name);
-
-    memset(out, 0, size);
-    if (value.type == LII_JSON_STRING)
-        lii_json_text(value, out, size - 1);
-    return out;
+    return lii_json_copy(lii_json_field(object, name), out, size);
 }

@@ -40,22 +40,12 @@ struct lii_retry_run {
 
 /* ---- requests and responses */
 
-static char *retry_text(lii_json_value object, const char *name, char *out, size_t size)
-{
-    lii_json_value value = lii_json_field(object, name);
-
-    memset(out, 0, size);
-    if (value.type == LII_JSON_STRING)
-        lii_json_text(value, out, size - 1);
-    return out;
-}
-
 static li_id retry_id(lii_json_value object, const char *name)
 {
     char text[LI_ID_TEXT_SIZE];
     li_id id = { { 0 } };
 
-    li_id_parse(retry_text(object, name, text, sizeof text), LI_Z, &id);
+    li_id_parse(lii_json_copy(lii_json_field(object, name), text, sizeof text), LI_Z, &id);
     return id;
 }
 
@@ -80,8 +70,8 @@ static li_status read_retry_error(lii_json_value response, li_error *err)
 
     if (error.type == LII_JSON_NONE)
         return LI_OK;
-    retry_text(error, "status", name, sizeof name);
-    retry_text(error, "message", message, sizeof message);
+    lii_json_copy(lii_json_field(error, "status"), name, sizeof name);
+    lii_json_copy(lii_json_field(error, "message"), message, sizeof message);
     return lii_error(err, status_named(name), (int32_t)lii_json_get_i64(error, "detail", 0), NULL, "%s", message);
 }
 
@@ -169,7 +159,7 @@ static li_status collect_function(lii_retry_run *run, const char *function, li_e
         status = ask_for_retry(run, &page, err);
         if (status != LI_OK)
             return status;
-        retry_text(page, "cursor", cursor, sizeof cursor);
+        lii_json_copy(lii_json_field(page, "cursor"), cursor, sizeof cursor);
         page = lii_json_field(page, "jobs");
         for (size_t at = 0; lii_json_next(page, &at, NULL, &listed);)
             add_retry_job(run, listed);
@@ -194,7 +184,7 @@ static li_status collect_all_functions(lii_retry_run *run, li_error *err)
     lii_buf_init(&names, run->client.allocator);
     for (size_t at = 0; lii_json_next(counts, &at, NULL, &row);)
         if (lii_json_get_i64(row, "failed", 0) > 0)
-            lii_buf_add(&names, retry_text(row, "function", name, sizeof name), sizeof name);
+            lii_buf_add(&names, lii_json_copy(lii_json_field(row, "function"), name, sizeof name), sizeof name);
     if (names.status != LI_OK)
         status = lii_no_memory(err, "the functions");
     for (size_t at = 0; at < names.len && status == LI_OK; at += sizeof name)
@@ -222,7 +212,7 @@ static li_status collect_job(lii_retry_run *run, const li_id *id, li_error *err)
     shown = read_retry_error(response, NULL);
     if (shown != LI_OK && shown != LI_E_NOT_FOUND && shown != LI_E_CORRUPT)
         return read_retry_error(response, err);
-    if (strcmp(retry_text(job, "state", state, sizeof state), "failed") == 0)
+    if (strcmp(lii_json_copy(lii_json_field(job, "state"), state, sizeof state), "failed") == 0)
         add_retry_job(run, job);
     else
         lii_buf_add(&run->jobs, &other, sizeof other);

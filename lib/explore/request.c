@@ -27,13 +27,6 @@ int lii_sdk_only_reads(const char *operation)
     return has_any_prefix(operation, reading_prefixes, sizeof reading_prefixes / sizeof reading_prefixes[0]);
 }
 
-static void read_short_text(lii_json_value string, char *text, size_t size)
-{
-    size_t len = string.type == LII_JSON_STRING ? lii_json_text(string, text, size - 1) : 0;
-
-    text[len < size ? len : size - 1] = '\0';
-}
-
 static int read_long_text(lii_json_value string, lii_buf *text)
 {
     lii_buf_init(text, &lii_malloc_allocator);
@@ -58,10 +51,10 @@ int lii_sdk_request_read(lii_sdk_request *r, lii_json_value request)
     int has_body = read_long_text(lii_json_field(request, "Body"), &r->body);
     char type[128];
 
-    read_short_text(lii_json_field(request, "Service"), r->service, sizeof r->service);
-    read_short_text(lii_json_field(request, "Operation"), r->operation, sizeof r->operation);
+    lii_json_copy(lii_json_field(request, "Service"), r->service, sizeof r->service);
+    lii_json_copy(lii_json_field(request, "Operation"), r->operation, sizeof r->operation);
     r->headers = lii_json_field(request, "Headers");
-    read_short_text(lii_json_field(r->headers, "content-type"), type, sizeof type);
+    lii_json_copy(lii_json_field(r->headers, "content-type"), type, sizeof type);
     r->is_form = strstr(type, "x-www-form-urlencoded") != NULL;
     r->input = read_object(&r->body);
     return has_target && has_body;

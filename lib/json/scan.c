@@ -297,6 +297,22 @@ size_t lii_json_text(lii_json_value string, char *out, size_t out_size)
     return needed;
 }
 
+char *lii_json_copy(lii_json_value string, char *out, size_t out_size)
+{
+    size_t len = lii_json_text(string, out, out_size - 1);
+
+    out[len < out_size ? len : out_size - 1] = '\0';
+    return out;
+}
+
+int lii_json_copy_whole(lii_json_value string, char *out, size_t out_size)
+{
+    size_t len = string.type == LII_JSON_STRING ? lii_json_text(string, out, out_size) : out_size;
+
+    out[len < out_size ? len : 0] = '\0';
+    return len < out_size;
+}
+
 size_t lii_json_text_shorten(lii_json_value string, char *out, size_t out_size)
 {
     const size_t most = out_size - 1;

@@ -57,6 +57,10 @@ int lii_json_next(lii_json_value container, size_t *at, lii_json_value *key, lii
 /* A string's text unescaped into out: the length it needs (may be more than out_size; then out is cut). Lone surrogates
  * become U+FFFD. */
 size_t lii_json_text(lii_json_value string, char *out, size_t out_size);
+/* The same as a C string, which is cut to fit, and is empty for any other value. Returns out. */
+char *lii_json_copy(lii_json_value string, char *out, size_t out_size);
+/* The same, but out is also empty if the text does not fit. Returns 1 if it is a string that fits. */
+int lii_json_copy_whole(lii_json_value string, char *out, size_t out_size);
 /* lii_utf8_shorten for the unescaped text of a string. */
 size_t lii_json_text_shorten(lii_json_value string, char *out, size_t out_size);
 /* A string without its quotes (len raw bytes) unescaped into out, which has room for len: the length. A lone surrogate

@@ -20,15 +20,6 @@ typedef struct exchange {
     int has_version;
 } exchange;
 
-/* Returns 0 if the value is not a string that fits. */
-static int read_text(lii_json_value value, char *text, size_t size)
-{
-    size_t len = value.type == LII_JSON_STRING ? lii_json_text(value, text, size) : size;
-
-    text[len < size ? len : 0] = '\0';
-    return len < size;
-}
-
 static int is_subresource(li_slice name)
 {
     return name.len > 0 && !lii_slice_is(name, "x-id") && strncmp(name.ptr, "X-Amz-", 6) != 0;
@@ -53,9 +44,9 @@ static int read_exchange(lii_json_value body, exchange *x)
     char *bucket = x->target + 1;
     char *key, *query;
 
-    if (!read_text(lii_json_get(body, "Method", LI_Z), x->method, sizeof x->method))
+    if (!lii_json_copy_whole(lii_json_get(body, "Method", LI_Z), x->method, sizeof x->method))
         return 0;
-    if (!read_text(lii_json_get(body, "Target", LI_Z), x->target, sizeof x->target) || x->target[0] != '/')
+    if (!lii_json_copy_whole(lii_json_get(body, "Target", LI_Z), x->target, sizeof x->target) || x->target[0] != '/')
         return 0;
     x->request_headers = lii_json_get(body, "RequestHeaders", LI_Z);
     x->response_headers = lii_json_get(body, "ResponseHeaders", LI_Z);
@@ -106,8 +97,9 @@ static void write_size(const exchange *x, lii_json_writer *w)
 {
     char text[24];
 
-    if (read_text(lii_json_get(x->request_headers, "x-amz-decoded-content-length", LI_Z), text, sizeof text) ||
-        read_text(lii_json_get(x->request_headers, "content-length", LI_Z), text, sizeof text))
+    if (lii_json_copy_whole(lii_json_get(x->request_headers, "x-amz-decoded-content-length", LI_Z), text,
+                            sizeof text) ||
+        lii_json_copy_whole(lii_json_get(x->request_headers, "content-length", LI_Z), text, sizeof text))
         lii_json_member_u64(w, "size", strtoull(text, NULL, 10));
     else
         lii_json_member_u64(w, "size", 0);
@@ -120,12 +112,12 @@ static void write_object_event(const exchange *x, const char *name, lii_json_wri
     open_event(x, name, x->key, w);
     if (strcmp(name, "ObjectCreated:Put") == 0)
         write_size(x, w);
-    if (read_text(lii_json_get(x->response_headers, "etag", LI_Z), text, sizeof text)) {
+    if (lii_json_copy_whole(lii_json_get(x->response_headers, "etag", LI_Z), text, sizeof text)) {
         const char *tag = text + strspn(text, "\"");
 
         lii_json_member_string(w, "eTag", tag, strcspn(tag, "\""));
     }
-    if (read_text(lii_json_get(x->response_headers, "x-amz-version-id", LI_Z), text, sizeof text))
+    if (lii_json_copy_whole(lii_json_get(x->response_headers, "x-amz-version-id", LI_Z), text, sizeof text))
         lii_json_member_string(w, "versionId", text, LI_Z);
     lii_json_close(w, '}');
 }
@@ -168,7 +160,7 @@ static void write_deletions(const exchange *x, lii_json_value body, lii_json_wri
         w->out->status = LI_E_NOMEM;
         return;
     }
-    read_text(body, xml, (size_t)body.len + 1);
+    lii_json_copy_whole(body, xml, (size_t)body.len + 1);
     while ((at = strstr(at, "<Key>")) != NULL) {
         size_t len = 0;
 

@@ -80,14 +80,9 @@ static int32_t note_line(void *user, const li_history_entry *e)
 static void read_custom_group(void *user, const char *json, size_t len)
 {
     lii_json_value group = lii_json_get(lii_json_root(json, len), "LogGroup", LI_Z);
-    char *name = user;
 
-    if (group.type == LII_JSON_STRING) {
-        len = lii_json_text(group, name, LII_LOGS_NAME - 1);
-        if (len >= LII_LOGS_NAME)
-            len = 0;
-        name[len] = '\0';
-    }
+    if (group.type == LII_JSON_STRING)
+        lii_json_copy_whole(group, user, LII_LOGS_NAME);
 }
 
 static void note_function(void *user, const li_function_info *info)

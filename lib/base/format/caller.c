@@ -17,12 +17,9 @@ lii_json_value lii_caller_get(li_slice caller, const char *name)
 static void read_text(lii_json_value iam, const char *name, char *text, size_t size)
 {
     lii_json_value value = lii_json_get(iam, name, LI_Z);
-    size_t len;
 
-    if (value.type != LII_JSON_STRING)
-        return;
-    len = lii_json_text(value, text, size - 1);
-    text[len < size ? len : size - 1] = '\0';
+    if (value.type == LII_JSON_STRING)
+        lii_json_copy(value, text, size);
 }
 
 /* Returns the text after the nth colon, or "". */

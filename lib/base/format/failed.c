@@ -8,17 +8,10 @@
 #include "json/scan.h"
 #include "json/write.h"
 
-static void read_text(lii_json_value object, const char *name, char *out, size_t out_size)
-{
-    lii_json_value value = lii_json_get(object, name, LI_Z);
-    size_t len = value.type == LII_JSON_STRING ? lii_json_text(value, out, out_size - 1) : 0;
-
-    out[len < out_size ? len : out_size - 1] = '\0';
-}
-
 void lii_failed_row_set_type(lii_failed_row *row, li_slice document)
 {
-    read_text(lii_json_parse(document.ptr, document.len), "errorType", row->error_type, sizeof row->error_type);
+    lii_json_copy(lii_json_field(lii_json_parse(document.ptr, document.len), "errorType"), row->error_type,
+                  sizeof row->error_type);
 }
 
 li_status lii_failed_row_write(const lii_failed_row *row, lii_buf *out)
@@ -50,10 +43,10 @@ void lii_failed_row_read(li_slice value, lii_failed_row *row)
 {
     lii_json_value root = lii_json_parse(value.ptr, value.len);
 
-    read_text(root, "function", row->function, sizeof row->function);
-    read_text(root, "qualifier", row->qualifier, sizeof row->qualifier);
-    read_text(root, "errorType", row->error_type, sizeof row->error_type);
-    read_text(root, "errorMessage", row->error_message, sizeof row->error_message);
+    lii_json_copy(lii_json_field(root, "function"), row->function, sizeof row->function);
+    lii_json_copy(lii_json_field(root, "qualifier"), row->qualifier, sizeof row->qualifier);
+    lii_json_copy(lii_json_field(root, "errorType"), row->error_type, sizeof row->error_type);
+    lii_json_copy(lii_json_field(root, "errorMessage"), row->error_message, sizeof row->error_message);
     row->accepted_ms = lii_json_get_count(root, "acceptedMs");
     row->failed_ms = lii_json_get_count(root, "failedMs");
     row->payload_len = lii_json_get_count(root, "payloadBytes");

@@ -282,15 +282,6 @@ lii_json_value lii_access_value(const lii_access *a, size_t index)
 
 /* ---- user names and passwords */
 
-static int copy_member(lii_json_value object, const char *name, char *out, size_t size)
-{
-    lii_json_value member = lii_json_get(object, name, LI_Z);
-    size_t len = member.type == LII_JSON_STRING ? lii_json_text(member, out, size) : size;
-
-    out[len < size ? len : 0] = '\0';
-    return len < size;
-}
-
 li_status lii_access_poll_login(lii_access *a, char user[LII_ACCESS_LOGIN], char password[LII_ACCESS_LOGIN],
                                 char why[LII_ACCESS_WHY])
 {
@@ -298,8 +289,8 @@ li_status lii_access_poll_login(lii_access *a, char user[LII_ACCESS_LOGIN], char
 
     if (status != LI_OK)
         return status;
-    if (copy_member(lii_access_value(a, 0), "username", user, LII_ACCESS_LOGIN) && user[0] &&
-        copy_member(lii_access_value(a, 0), "password", password, LII_ACCESS_LOGIN))
+    if (lii_json_copy_whole(lii_json_field(lii_access_value(a, 0), "username"), user, LII_ACCESS_LOGIN) && user[0] &&
+        lii_json_copy_whole(lii_json_field(lii_access_value(a, 0), "password"), password, LII_ACCESS_LOGIN))
         return LI_OK;
     lii_access_expire(a);
     snprintf(
@@ -317,7 +308,7 @@ int lii_access_find_login(const li_access_provider *provider, lii_json_value pro
 
     while (provider && list.type == LII_JSON_ARRAY && lii_json_next(list, &at, NULL, &each))
         if (lii_json_text_is(lii_json_get(each, "Type", LI_Z), "BASIC_AUTH", LI_Z) &&
-            copy_member(each, "URI", uri, LII_ACCESS_NAME))
+            lii_json_copy_whole(lii_json_field(each, "URI"), uri, LII_ACCESS_NAME))
             return provider->has(provider->user, LI_ACCESS_SECRET, uri);
     return 0;
 }

@@ -31,8 +31,8 @@ static int next_shard(lii_shard_source *s, lii_json_value answer, size_t *at, li
     lii_json_value last = lii_json_get(stream, "LastEvaluatedShardId", LI_Z);
 
     if (shards.type == LII_JSON_ARRAY && lii_json_next(shards, at, NULL, &one)) {
-        lii_shards_text(lii_json_get(one, "ShardId", LI_Z), shard->id, sizeof shard->id);
-        lii_shards_text(lii_json_get(one, "ParentShardId", LI_Z), shard->parents[0], sizeof shard->parents[0]);
+        lii_json_copy_whole(lii_json_get(one, "ShardId", LI_Z), shard->id, sizeof shard->id);
+        lii_json_copy_whole(lii_json_get(one, "ParentShardId", LI_Z), shard->parents[0], sizeof shard->parents[0]);
         shard->is_closed =
             lii_json_get(lii_json_get(one, "SequenceNumberRange", LI_Z), "EndingSequenceNumber", LI_Z).type ==
             LII_JSON_STRING;

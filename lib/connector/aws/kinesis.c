@@ -49,9 +49,10 @@ static int next_shard(lii_shard_source *s, lii_json_value answer, size_t *at, li
     lii_json_value token = lii_json_get(answer, "NextToken", LI_Z);
 
     if (shards.type == LII_JSON_ARRAY && lii_json_next(shards, at, NULL, &one)) {
-        lii_shards_text(lii_json_get(one, "ShardId", LI_Z), shard->id, sizeof shard->id);
-        lii_shards_text(lii_json_get(one, "ParentShardId", LI_Z), shard->parents[0], sizeof shard->parents[0]);
-        lii_shards_text(lii_json_get(one, "AdjacentParentShardId", LI_Z), shard->parents[1], sizeof shard->parents[1]);
+        lii_json_copy_whole(lii_json_get(one, "ShardId", LI_Z), shard->id, sizeof shard->id);
+        lii_json_copy_whole(lii_json_get(one, "ParentShardId", LI_Z), shard->parents[0], sizeof shard->parents[0]);
+        lii_json_copy_whole(lii_json_get(one, "AdjacentParentShardId", LI_Z), shard->parents[1],
+                            sizeof shard->parents[1]);
         shard->is_closed =
             lii_json_get(lii_json_get(one, "SequenceNumberRange", LI_Z), "EndingSequenceNumber", LI_Z).type ==
             LII_JSON_STRING;

@@ -224,7 +224,7 @@ static lii_shards_answer *read_corrected(lii_aws_shard *shard, lii_json_value re
     if (shard->trouble == LI_OK)
         a = read_answer(shard, lii_json_root(list.data, list.len), &shard->trouble);
     if (a && sequence.type == LII_JSON_STRING)
-        lii_shards_text(sequence, shard->cursor, sizeof shard->cursor);
+        lii_json_copy_whole(sequence, shard->cursor, sizeof shard->cursor);
     lii_buf_fini(&list);
     return a;
 }

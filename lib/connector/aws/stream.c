@@ -34,7 +34,7 @@ static uint64_t read_time_text_ms(lii_json_value value)
 
     if (value.type != LII_JSON_STRING)
         return 0;
-    lii_shards_text(value, text, sizeof text);
+    lii_json_copy_whole(value, text, sizeof text);
     if (sscanf(text, "%4d-%2d-%2dT%2d:%2d:%2d%n", &d.year, &d.month, &d.day, &d.hour, &d.minute, &d.second, &len) != 6)
         return 0;
     rest = text + len;
@@ -54,13 +54,6 @@ uint64_t lii_shards_arrival_ms(lii_json_value seconds)
         return lii_shards_time_ms(seconds);
     ms = read_time_text_ms(seconds);
     return ms > 0 ? ms : lii_aws_real_ms();
-}
-
-void lii_shards_text(lii_json_value text, char *out, size_t size)
-{
-    size_t len = lii_json_text(text, out, size - 1);
-
-    out[text.type == LII_JSON_STRING && len < size ? len : 0] = '\0';
 }
 
 void lii_shards_keep(lii_buf *to, lii_json_value text)

@@ -181,9 +181,8 @@ void lii_shards_free(void *self);
 /* with_fraction: the arrival times are written with milliseconds. */
 li_status lii_shards_describe(const lii_shard_source *source, const li_source_lane *lane, const li_item *const *items,
                               size_t n, int with_fraction, const li_writer *out);
-uint64_t lii_shards_arrival_ms(lii_json_value seconds);            /* now, if the service omits the time */
-uint64_t lii_shards_time_ms(lii_json_value seconds);               /* parses 1.7e9 as well as 1700000000.123 */
-void lii_shards_text(lii_json_value text, char *out, size_t size); /* unescapes; out is empty if it does not fit */
+uint64_t lii_shards_arrival_ms(lii_json_value seconds); /* now, if the service omits the time */
+uint64_t lii_shards_time_ms(lii_json_value seconds);    /* parses 1.7e9 as well as 1700000000.123 */
 void lii_shards_keep(lii_buf *to, lii_json_value text); /* unescapes; `to` is empty if text is not a string */
 
 #define LII_SHARDS_METHODS                                                                                                         \
