@@ -214,12 +214,6 @@ lii_retry_client jobs_retry_client(jobs_client *c)
 
 /* ---- requests and responses */
 
-static void add_member(lii_json_writer *w, const char *name, const char *text)
-{
-    if (text)
-        lii_json_member_string(w, name, text, strlen(text));
-}
-
 static void add_ids(lii_json_writer *w, const li_id *ids, size_t n)
 {
     lii_json_key(w, "ids");
@@ -242,13 +236,13 @@ lii_json_value jobs_try(jobs_client *c, jobs_request request)
     lii_buf_init(&text, &lii_malloc_allocator);
     lii_json_begin(&w, &text);
     lii_json_open(&w, '{');
-    add_member(&w, "op", request.op);
-    add_member(&w, "function", request.function);
-    add_member(&w, "state", request.state);
-    add_member(&w, "cursor", request.cursor);
-    add_member(&w, "id", request.id);
-    add_member(&w, "unique_key", request.unique_key);
-    add_member(&w, "destination", request.destination);
+    lii_json_member_slice(&w, "op", li_z(request.op));
+    lii_json_member_slice(&w, "function", li_z(request.function));
+    lii_json_member_slice(&w, "state", li_z(request.state));
+    lii_json_member_slice(&w, "cursor", li_z(request.cursor));
+    lii_json_member_slice(&w, "id", li_z(request.id));
+    lii_json_member_slice(&w, "unique_key", li_z(request.unique_key));
+    lii_json_member_slice(&w, "destination", li_z(request.destination));
     if (request.n_ids > 0)
         add_ids(&w, request.ids, request.n_ids);
     if (request.limit > 0)

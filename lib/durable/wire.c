@@ -39,12 +39,6 @@ static void write_time(lii_json_writer *w, const char *name, uint64_t ms, int64_
     lii_json_raw(w, text, strlen(text));
 }
 
-static void write_text(lii_json_writer *w, const char *name, li_slice text)
-{
-    if (text.ptr)
-        lii_json_member_string(w, name, text.ptr, text.len);
-}
-
 static void write_json(lii_json_writer *w, const char *name, li_slice json)
 {
     if (!json.ptr)
@@ -60,11 +54,11 @@ static void write_operation(lii_json_writer *w, const lii_operation *o, int64_t 
     };
 
     lii_json_open(w, '{');
-    write_text(w, "Id", o->id);
-    write_text(w, "ParentId", o->parent_id);
-    write_text(w, "Name", o->name);
+    lii_json_member_slice(w, "Id", o->id);
+    lii_json_member_slice(w, "ParentId", o->parent_id);
+    lii_json_member_slice(w, "Name", o->name);
     lii_json_member_string(w, "Type", lii_operation_names[o->type], LI_Z);
-    write_text(w, "SubType", o->sub_type);
+    lii_json_member_slice(w, "SubType", o->sub_type);
     write_time(w, "StartTimestamp", o->start_ms, difference, unit);
     write_time(w, "EndTimestamp", o->end_ms, difference, unit);
     lii_json_member_string(w, "Status", lii_state_names[o->state], LI_Z);
@@ -77,13 +71,13 @@ static void write_operation(lii_json_writer *w, const lii_operation *o, int64_t 
     if (o->type == LII_TYPE_WAIT)
         write_time(w, "ScheduledEndTimestamp", o->due_ms, difference, unit);
     if (o->type == LII_TYPE_CALLBACK)
-        write_text(w, "CallbackId", o->called->target);
+        lii_json_member_slice(w, "CallbackId", o->called->target);
     if (o->type == LII_TYPE_CONTEXT && o->replays_children) {
         lii_json_key(w, "ReplayChildren");
         lii_json_bool(w, 1);
     }
     if (o->type != LII_TYPE_WAIT) {
-        write_text(w, "Result", o->result);
+        lii_json_member_slice(w, "Result", o->result);
         write_json(w, "Error", o->error);
     }
     lii_json_close(w, '}');
@@ -165,7 +159,7 @@ void lii_envelope_write(lii_live *l)
     write_time(&w, "StartTimestamp", l->x.start_ms, difference, LII_MILLISECONDS);
     lii_json_key(&w, "ExecutionDetails");
     lii_json_open(&w, '{');
-    write_text(&w, "InputPayload", l->x.input);
+    lii_json_member_slice(&w, "InputPayload", l->x.input);
     lii_json_close(&w, '}');
     lii_json_close(&w, '}');
     size_t max_bytes = 0;

@@ -1,6 +1,7 @@
 /* write.c - a JSON writer that keeps commas right and escapes text. */
 #include "json/write.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/random.h"
@@ -119,6 +120,45 @@ void lii_json_member_u64(lii_json_writer *w, const char *name, uint64_t number)
 {
     lii_json_key(w, name);
     lii_json_u64(w, number);
+}
+
+void lii_json_member_int(lii_json_writer *w, const char *name, int64_t number)
+{
+    lii_json_key(w, name);
+    lii_json_int(w, number);
+}
+
+void lii_json_member_bool(lii_json_writer *w, const char *name, int is_true)
+{
+    lii_json_key(w, name);
+    lii_json_bool(w, is_true);
+}
+
+void lii_json_member_raw(lii_json_writer *w, const char *name, const char *text, size_t len)
+{
+    lii_json_key(w, name);
+    lii_json_raw(w, text, len);
+}
+
+/* It avoids %f, whose decimal point depends on the locale. */
+void lii_json_member_ms(lii_json_writer *w, const char *name, uint64_t ns)
+{
+    unsigned long long us = (ns + 500) / 1000;
+    char text[32];
+
+    lii_json_member_raw(w, name, text, (size_t)snprintf(text, sizeof text, "%llu.%03llu", us / 1000, us % 1000));
+}
+
+void lii_json_member_slice(lii_json_writer *w, const char *name, li_slice text)
+{
+    if (text.ptr)
+        lii_json_member_string(w, name, text.ptr, text.len);
+}
+
+void lii_json_member_value(lii_json_writer *w, const char *name, lii_json_value value)
+{
+    if (value.type != LII_JSON_NONE)
+        lii_json_member_raw(w, name, value.ptr, value.len);
 }
 
 /* One byte that JSON cannot hold as it is. */

@@ -3,6 +3,7 @@
 #define LII_JSON_WRITE_H
 
 #include "base/buf.h"
+#include "json/scan.h"
 
 typedef struct lii_json_writer {
     lii_buf *out;
@@ -24,6 +25,13 @@ void lii_json_raw(lii_json_writer *w, const char *text, size_t len);        /* o
 /* "key": value in one call, for the common kinds. */
 void lii_json_member_string(lii_json_writer *w, const char *name, const char *text, size_t len);
 void lii_json_member_u64(lii_json_writer *w, const char *name, uint64_t number);
+void lii_json_member_int(lii_json_writer *w, const char *name, int64_t number);
+void lii_json_member_bool(lii_json_writer *w, const char *name, int is_true);
+void lii_json_member_raw(lii_json_writer *w, const char *name, const char *text, size_t len);
+void lii_json_member_ms(lii_json_writer *w, const char *name, uint64_t ns); /* milliseconds with three decimals */
+/* These two write nothing for a value that is absent: text.ptr is NULL, or the type is NONE. */
+void lii_json_member_slice(lii_json_writer *w, const char *name, li_slice text);
+void lii_json_member_value(lii_json_writer *w, const char *name, lii_json_value value);
 
 /* Only the escaped text, without quotes, appended to any buffer. */
 void lii_json_escape(lii_buf *out, const char *text, size_t len);

@@ -40,7 +40,7 @@ static void alb_build(const li_trigger *t, const lii_occurrence *o, lii_buf *eve
     lii_json_key(&w, is_multi ? "multiValueHeaders" : "headers");
     lii_http_write_map(&w, headers.list, headers.n, is_multi ? LII_VALUES_ALL : LII_VALUES_LAST, LII_NAMES_LOWER, 1, 0);
     lii_http_write_body(&w, h, is_base64);
-    lii_http_write_flag(&w, "isBase64Encoded", is_base64);
+    lii_json_member_bool(&w, "isBase64Encoded", is_base64);
     lii_json_close(&w, '}');
 }
 
@@ -66,7 +66,7 @@ static void lattice_v1(const lii_occurrence *o, const lii_header_list *headers, 
     lii_json_key(&w, "query_string_parameters");
     lii_http_write_map(&w, q->list, q->n, LII_VALUES_LAST, LII_NAMES_KEPT, 0, 0);
     lii_http_write_body(&w, h, is_base64);
-    lii_http_write_flag(&w, "is_base64_encoded", is_base64);
+    lii_json_member_bool(&w, "is_base64_encoded", is_base64);
     lii_json_close(&w, '}');
 }
 
@@ -97,7 +97,7 @@ static void lattice_build(const li_trigger *t, const lii_occurrence *o, lii_buf 
     lii_json_key(&w, "queryStringParameters");
     lii_http_write_map(&w, q.list, q.n, LII_VALUES_ALL, LII_NAMES_KEPT, 0, 0);
     lii_http_write_body(&w, h, is_base64);
-    lii_http_write_flag(&w, "isBase64Encoded", is_base64);
+    lii_json_member_bool(&w, "isBase64Encoded", is_base64);
     lii_json_key(&w, "requestContext");
     lii_json_open(&w, '{');
     lii_buf_addf(event, "\"serviceNetworkArn\":\"arn:%s:vpc-lattice:%s:%s:servicenetwork/sn-1\"",
@@ -152,7 +152,7 @@ static void build_check(const li_trigger *t, lii_buf *event)
     lii_json_key(&w, is_multi ? "multiValueHeaders" : "headers");
     lii_http_write_map(&w, &agent, 1, is_multi ? LII_VALUES_ALL : LII_VALUES_LAST, LII_NAMES_LOWER, 1, 0);
     lii_json_member_string(&w, "body", "", 0);
-    lii_http_write_flag(&w, "isBase64Encoded", 0);
+    lii_json_member_bool(&w, "isBase64Encoded", 0);
     lii_json_close(&w, '}');
 }
 

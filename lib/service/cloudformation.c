@@ -87,14 +87,6 @@ static void write_properties(lii_json_writer *w, const li_trigger *t, const char
     lii_json_close(w, '}');
 }
 
-static void copy(lii_json_writer *w, const char *name, lii_json_value value)
-{
-    if (value.type == LII_JSON_NONE)
-        return;
-    lii_json_key(w, name);
-    lii_json_raw(w, value.ptr, value.len);
-}
-
 static void build(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
 {
     lii_json_value id = lii_occurrence_get(o, "requestId"), old = lii_occurrence_get(o, "oldResourceProperties");
@@ -107,20 +99,20 @@ static void build(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
         lii_custom_resource_given(operation, t);
     lii_json_begin(&w, event);
     lii_json_open(&w, '{');
-    copy(&w, "RequestType", lii_occurrence_get(o, "requestType"));
+    lii_json_member_value(&w, "RequestType", lii_occurrence_get(o, "requestType"));
     lii_json_member_string(&w, "ServiceToken", t->function_arn, LI_Z);
     if (operation)
         lii_json_member_string(&w, "ResponseURL", operation->url.data, operation->url.len);
     else
-        copy(&w, "ResponseURL", lii_occurrence_get(o, "responseURL"));
-    copy(&w, "StackId", lii_occurrence_get(o, "stackId"));
+        lii_json_member_value(&w, "ResponseURL", lii_occurrence_get(o, "responseURL"));
+    lii_json_member_value(&w, "StackId", lii_occurrence_get(o, "stackId"));
     if (id.type != LII_JSON_NONE)
-        copy(&w, "RequestId", id);
+        lii_json_member_value(&w, "RequestId", id);
     else
         lii_json_member_string(&w, "RequestId", made, LI_Z);
-    copy(&w, "LogicalResourceId", lii_occurrence_get(o, "logicalResourceId"));
-    copy(&w, "PhysicalResourceId", lii_occurrence_get(o, "physicalResourceId"));
-    copy(&w, "ResourceType", lii_occurrence_get(o, "resourceType"));
+    lii_json_member_value(&w, "LogicalResourceId", lii_occurrence_get(o, "logicalResourceId"));
+    lii_json_member_value(&w, "PhysicalResourceId", lii_occurrence_get(o, "physicalResourceId"));
+    lii_json_member_value(&w, "ResourceType", lii_occurrence_get(o, "resourceType"));
     write_properties(&w, t, "ResourceProperties", lii_occurrence_get(o, "resourceProperties"));
     if (old.type != LII_JSON_NONE)
         write_properties(&w, t, "OldResourceProperties", old);

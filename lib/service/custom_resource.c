@@ -32,14 +32,6 @@ static void fail(lii_custom_resource *r, int32_t status, const char *verdict, co
         lii_buf_clear(&r->answer);
 }
 
-static void copy(lii_json_writer *w, const char *name, lii_json_value value)
-{
-    if (value.type == LII_JSON_NONE)
-        return;
-    lii_json_key(w, name);
-    lii_json_raw(w, value.ptr, value.len);
-}
-
 static lii_json_value member(const lii_custom_resource *r, const char *name)
 {
     return lii_json_get(r->object, name, LI_Z);
@@ -66,12 +58,12 @@ static void clean_up(const lii_custom_resource *r)
     lii_json_begin(&w, &text);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "requestType", "Delete", LI_Z);
-    copy(&w, "stackId", member(r, "stackId"));
-    copy(&w, "logicalResourceId", member(r, "logicalResourceId"));
-    copy(&w, "resourceType", member(r, "resourceType"));
-    copy(&w, "physicalResourceId", member(r, "physicalResourceId"));
-    copy(&w, "resourceProperties", member(r, "oldResourceProperties"));
-    copy(&w, "responseBase", member(r, "responseBase"));
+    lii_json_member_value(&w, "stackId", member(r, "stackId"));
+    lii_json_member_value(&w, "logicalResourceId", member(r, "logicalResourceId"));
+    lii_json_member_value(&w, "resourceType", member(r, "resourceType"));
+    lii_json_member_value(&w, "physicalResourceId", member(r, "physicalResourceId"));
+    lii_json_member_value(&w, "resourceProperties", member(r, "oldResourceProperties"));
+    lii_json_member_value(&w, "responseBase", member(r, "responseBase"));
     lii_json_member_string(&w, "serviceToken", r->function_arn, LI_Z);
     lii_json_close(&w, '}');
     status = text.status;

@@ -135,17 +135,11 @@ static const char *refuse(const entry *e, int is_put, const li_allocator *alloca
 
 /* ---- the envelope, and who wants it */
 
-static void member_raw(lii_json_writer *w, const char *name, lii_json_value value)
-{
-    lii_json_key(w, name);
-    lii_json_raw(w, value.ptr, value.len);
-}
-
 /* A text that it has, or this one. */
 static void member_or(lii_json_writer *w, const char *name, lii_json_value value, const char *otherwise)
 {
     if (value.type == LII_JSON_STRING)
-        member_raw(w, name, value);
+        lii_json_member_raw(w, name, value.ptr, value.len);
     else
         lii_json_member_string(w, name, otherwise, LI_Z);
 }
@@ -168,8 +162,8 @@ static li_status write_envelope(const lii_occurrence *o, const entry *e, lii_buf
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "version", "0", 1);
     member_or(&w, "id", e->id, id);
-    member_raw(&w, "detail-type", e->detail_type);
-    member_raw(&w, "source", e->source);
+    lii_json_member_raw(&w, "detail-type", e->detail_type.ptr, e->detail_type.len);
+    lii_json_member_raw(&w, "source", e->source.ptr, e->source.len);
     member_or(&w, "account", e->account, li_engine_get_account(o->engine));
     lii_json_member_string(&w, "time", time, LI_Z);
     member_or(&w, "region", e->region, li_engine_get_region(o->engine));
@@ -181,7 +175,7 @@ static li_status write_envelope(const lii_occurrence *o, const entry *e, lii_buf
     lii_json_key(&w, "detail");
     lii_json_raw(&w, detail.ptr, detail.len);
     if (e->replay.type == LII_JSON_STRING)
-        member_raw(&w, "replay-name", e->replay);
+        lii_json_member_raw(&w, "replay-name", e->replay.ptr, e->replay.len);
     lii_json_close(&w, '}');
     lii_buf_fini(&room);
     return out->status;

@@ -61,24 +61,18 @@ static const struct change *change_of(li_slice name)
     return NULL;
 }
 
-static void write_text(lii_json_writer *w, const char *name, li_slice text)
-{
-    if (text.ptr)
-        lii_json_member_string(w, name, text.ptr, text.len);
-}
-
 static void write_object(lii_json_writer *w, const lii_occurrence *o, const struct change *c)
 {
     const li_s3_occurrence *s3 = o->state;
     char sequencer[24], etag[32];
 
     lii_json_open(w, '{');
-    write_text(w, "key", s3->key);
+    lii_json_member_slice(w, "key", s3->key);
     if (c->has & SIZE)
         lii_json_member_u64(w, "size", s3->object_size);
     if (c->has & ETAG)
-        write_text(w, "etag", lii_s3_etag(s3, o, etag));
-    write_text(w, "version-id", s3->version_id);
+        lii_json_member_slice(w, "etag", lii_s3_etag(s3, o, etag));
+    lii_json_member_slice(w, "version-id", s3->version_id);
     snprintf(sequencer, sizeof sequencer, "%016llX", (unsigned long long)o->sequence);
     if (c->has & SEQUENCER)
         lii_json_member_string(w, "sequencer", sequencer, LI_Z);
@@ -99,14 +93,14 @@ static void write_detail(lii_json_writer *w, const lii_occurrence *o, const stru
     lii_json_member_string(w, "event-version", EVENT_VERSION, LI_Z);
     lii_json_key(w, "bucket");
     lii_json_open(w, '{');
-    write_text(w, "name", s3->bucket);
+    lii_json_member_slice(w, "name", s3->bucket);
     lii_json_close(w, '}');
     lii_json_key(w, "object");
     write_object(w, o, c);
     lii_json_member_string(w, "request-id", id, sizeof id);
     lii_json_member_string(w, "requester", c->has & BY_RULE ? "s3.amazonaws.com" : li_engine_get_account(o->engine), LI_Z);
     if (!(c->has & BY_RULE))
-        write_text(w, "source-ip-address", s3->source_ip);
+        lii_json_member_slice(w, "source-ip-address", s3->source_ip);
     if (c->reason)
         lii_json_member_string(w, "reason", c->reason, LI_Z);
     if (c->deletion)

@@ -25,25 +25,17 @@ static int find_record(lii_json_value list, lii_json_value id, lii_json_value *r
     return lii_json_text_is(result, "Dropped", LI_Z) || lii_json_text_is(result, "ProcessingFailed", LI_Z);
 }
 
-static void copy(lii_json_writer *w, const char *name, lii_json_value value)
-{
-    if (value.type == LII_JSON_NONE)
-        return;
-    lii_json_key(w, name);
-    lii_json_raw(w, value.ptr, value.len);
-}
-
 /* What goes to the processing-failed output. */
 static void write_failed(lii_json_writer *w, const li_trigger *t, const lii_occurrence *o, lii_json_value record,
                          const char *code, const char *why, uint32_t attempts)
 {
     lii_json_open(w, '{');
     lii_json_member_u64(w, "attemptsMade", attempts);
-    copy(w, "arrivalTimestamp", lii_json_get(record, "approximateArrivalTimestamp", LI_Z));
+    lii_json_member_value(w, "arrivalTimestamp", lii_json_get(record, "approximateArrivalTimestamp", LI_Z));
     lii_json_member_string(w, "errorCode", code, LI_Z);
     lii_json_member_string(w, "errorMessage", why, LI_Z);
     lii_json_member_u64(w, "attemptEndingTimestamp", li_engine_now_ms(t->engine));
-    copy(w, "rawData", lii_json_get(record, "data", LI_Z));
+    lii_json_member_value(w, "rawData", lii_json_get(record, "data", LI_Z));
     lii_json_member_string(w, "lambdaArn", t->function_arn, LI_Z);
     lii_json_close(w, '}');
     (void)o;

@@ -321,7 +321,7 @@ void lii_http_v1(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
         lii_json_key(&w, "body");
         lii_json_null(&w);
     }
-    lii_http_write_flag(&w, "isBase64Encoded", h->body.len > 0 && is_base64);
+    lii_json_member_bool(&w, "isBase64Encoded", h->body.len > 0 && is_base64);
     lii_json_close(&w, '}');
     end_path(&path, event);
     lii_buf_fini(&q.room);
@@ -416,7 +416,7 @@ void lii_http_v2(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
         lii_http_write_body(&w, h, is_base64);
     if (!lii_slice_is(route_key, "$default"))
         write_path_parameters(&w, lii_http_route_path(t), h->path, 1, 0);
-    lii_http_write_flag(&w, "isBase64Encoded", is_base64);
+    lii_json_member_bool(&w, "isBase64Encoded", is_base64);
     write_stage_variables(&w, t, 0);
     lii_json_close(&w, '}');
     end_path(&path, event);

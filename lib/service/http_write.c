@@ -276,12 +276,6 @@ void lii_http_write_body(lii_json_writer *w, const lii_http *h, int is_base64)
     w->needs_comma = 1;
 }
 
-void lii_http_write_flag(lii_json_writer *w, const char *name, int is_true)
-{
-    lii_json_key(w, name);
-    lii_json_bool(w, is_true);
-}
-
 void lii_http_write_text(lii_json_writer *w, const char *name, li_slice text)
 {
     lii_json_member_string(w, name, text.ptr ? text.ptr : "", text.len);

@@ -29,7 +29,6 @@ void lii_http_write_map(lii_json_writer *w, const lii_pair *list, size_t n, int 
 li_slice lii_http_media_type(const lii_http *h);                               /* without parameters */
 int lii_http_is_text(li_slice type, int with_suffixes);                        /* suffixes: also +json and +xml */
 void lii_http_write_body(lii_json_writer *w, const lii_http *h, int is_base64);
-void lii_http_write_flag(lii_json_writer *w, const char *name, int is_true);
 void lii_http_write_text(lii_json_writer *w, const char *name, li_slice text);
 
 #endif

@@ -39,12 +39,6 @@ static void write_number(lii_json_writer *w, const char *name, uint64_t n)
         lii_json_member_u64(w, name, n);
 }
 
-static void write_text(lii_json_writer *w, const char *name, li_slice text)
-{
-    if (text.ptr)
-        lii_json_member_string(w, name, text.ptr, text.len);
-}
-
 static void write_details(const history *h, lii_json_writer *w, const li_durable_event *e)
 {
     switch (e->kind) {
@@ -55,7 +49,7 @@ static void write_details(const history *h, lii_json_writer *w, const li_durable
     case LI_DURABLE_INVOCATION_COMPLETED:
         lii_write_time(w, "StartTimestamp", e->start_ms);
         lii_write_time(w, "EndTimestamp", e->time_ms);
-        write_text(w, "RequestId", e->target);
+        lii_json_member_slice(w, "RequestId", e->target);
         if (e->error.ptr)
             write_data(h, w, "Error", e->error, 1);
         return;
@@ -67,16 +61,16 @@ static void write_details(const history *h, lii_json_writer *w, const li_durable
         lii_json_member_u64(w, "Duration", e->seconds);
         return;
     case LI_DURABLE_CALLBACK_STARTED:
-        write_text(w, "CallbackId", e->target);
+        lii_json_member_slice(w, "CallbackId", e->target);
         write_number(w, "Timeout", e->seconds);
         write_number(w, "HeartbeatTimeout", e->heartbeat_s);
         return;
     case LI_DURABLE_INVOKE_STARTED:
-        write_text(w, "FunctionName", e->target);
-        write_text(w, "TenantId", e->tenant);
+        lii_json_member_slice(w, "FunctionName", e->target);
+        lii_json_member_slice(w, "TenantId", e->tenant);
         write_data(h, w, "Input", e->payload, 0);
-        write_text(w, "ExecutedVersion", e->version);
-        write_text(w, "DurableExecutionArn", e->arn);
+        lii_json_member_slice(w, "ExecutedVersion", e->version);
+        lii_json_member_slice(w, "DurableExecutionArn", e->arn);
         return;
     case LI_DURABLE_EXECUTION_PAUSED:
         lii_write_time(w, "PauseRequestTimestamp", e->start_ms);
@@ -123,10 +117,10 @@ static void write_event(const history *h, lii_json_writer *w, const li_durable_e
     lii_json_member_string(w, "EventType", li_durable_event_name(e->kind), LI_Z);
     lii_json_member_u64(w, "EventId", e->number);
     lii_write_time(w, "EventTimestamp", e->time_ms);
-    write_text(w, "Id", is_of_execution(e->kind) ? h->id : e->id);
-    write_text(w, "Name", is_of_execution(e->kind) ? h->name : e->name);
-    write_text(w, "SubType", e->sub_type);
-    write_text(w, "ParentId", e->parent_id);
+    lii_json_member_slice(w, "Id", is_of_execution(e->kind) ? h->id : e->id);
+    lii_json_member_slice(w, "Name", is_of_execution(e->kind) ? h->name : e->name);
+    lii_json_member_slice(w, "SubType", e->sub_type);
+    lii_json_member_slice(w, "ParentId", e->parent_id);
     snprintf(details, sizeof details, "%sDetails", li_durable_event_name(e->kind));
     lii_json_key(w, details);
     lii_json_open(w, '{');

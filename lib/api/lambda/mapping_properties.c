@@ -57,12 +57,6 @@ static void write_filters(lii_json_writer *w, lii_json_value filters)
     lii_json_close(w, '}');
 }
 
-static void member_number(lii_json_writer *w, const char *name, int64_t number)
-{
-    lii_json_key(w, name);
-    lii_json_int(w, number);
-}
-
 static void write_on_failure(lii_json_writer *w, lii_json_value on_failure)
 {
     lii_json_key(w, "DestinationConfig");
@@ -99,17 +93,17 @@ static void write_stream(lii_json_writer *w, lii_json_value more, lii_json_value
         lii_json_raw(w, text, (size_t)(at_ms % 1000 ? len : len - 4));
     }
     if (has_all)
-        member_number(w, "ParallelizationFactor", lii_json_get_i64(more, "parallel", 0));
+        lii_json_member_int(w, "ParallelizationFactor", lii_json_get_i64(more, "parallel", 0));
     if (has_all || attempts > 0)
-        member_number(w, "MaximumRetryAttempts", attempts - 1);
+        lii_json_member_int(w, "MaximumRetryAttempts", attempts - 1);
     if (has_all || age_ms > 0)
-        member_number(w, "MaximumRecordAgeInSeconds", age_ms ? age_ms / 1000 : -1);
+        lii_json_member_int(w, "MaximumRecordAgeInSeconds", age_ms ? age_ms / 1000 : -1);
     if (has_all || is_halving) {
         lii_json_key(w, "BisectBatchOnFunctionError");
         lii_json_bool(w, is_halving);
     }
     if (has_all)
-        member_number(w, "TumblingWindowInSeconds", lii_json_get_i64(more, "tumbling_ms", 0) / 1000);
+        lii_json_member_int(w, "TumblingWindowInSeconds", lii_json_get_i64(more, "tumbling_ms", 0) / 1000);
     if (has_all || on_failure.type == LII_JSON_STRING)
         write_on_failure(w, on_failure);
     lii_json_key(w, "LastProcessingResult");
@@ -171,9 +165,9 @@ static void write_mapping(void *user, const char *settings, size_t len)
 
     lii_json_open(w, '{');
     lii_json_member_string(w, "UUID", m->uuid, LI_Z);
-    member_number(w, "BatchSize", m->batch_size);
+    lii_json_member_int(w, "BatchSize", m->batch_size);
     if (m->window_ms % 1000 == 0)
-        member_number(w, "MaximumBatchingWindowInSeconds", (int64_t)(m->window_ms / 1000));
+        lii_json_member_int(w, "MaximumBatchingWindowInSeconds", (int64_t)(m->window_ms / 1000));
     lii_source_write(w, m, properties_of(all));
     snprintf(text, sizeof text, "arn:%s:lambda:%s:%s:event-source-mapping:%s", li_engine_get_partition(x->engine),
              li_engine_get_region(x->engine), li_engine_get_account(x->engine), m->uuid);
@@ -198,7 +192,7 @@ static void write_mapping(void *user, const char *settings, size_t len)
     if (m->max_concurrency) {
         lii_json_key(w, "ScalingConfig");
         lii_json_open(w, '{');
-        member_number(w, "MaximumConcurrency", m->max_concurrency);
+        lii_json_member_int(w, "MaximumConcurrency", m->max_concurrency);
         lii_json_close(w, '}');
     }
     if (is_stream)

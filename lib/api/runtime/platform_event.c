@@ -39,21 +39,11 @@ static void emit_event(const li_runtime *runtime, const char *type, platform_eve
     lii_buf_fini(&event->text);
 }
 
-/* No %f: its decimal point depends on the locale. */
-static void add_duration(lii_json_writer *w, const char *name, uint64_t ns)
-{
-    unsigned long long us = (ns + 500) / 1000;
-    char text[32];
-
-    lii_json_key(w, name);
-    lii_json_raw(w, text, (size_t)snprintf(text, sizeof text, "%llu.%03llu", us / 1000, us % 1000));
-}
-
 static void open_metrics(lii_json_writer *w, uint64_t duration_ns)
 {
     lii_json_key(w, "metrics");
     lii_json_open(w, '{');
-    add_duration(w, "durationMs", duration_ns);
+    lii_json_member_ms(w, "durationMs", duration_ns);
 }
 
 static void add_outcome(lii_json_writer *w, const char *status, const char *error_type)
@@ -204,7 +194,7 @@ void lii_platform_report_locked(li_runtime *runtime)
     lii_json_member_u64(w, "memorySizeMB", all->memory_mb);
     lii_json_member_u64(w, "maxMemoryUsedMB", (report->memory_bytes + 1048575) >> 20);
     if (all->init_ns > 0)
-        add_duration(w, "initDurationMs", all->init_ns);
+        lii_json_member_ms(w, "initDurationMs", all->init_ns);
     lii_json_close(w, '}');
     emit_event(runtime, "platform.report", &event);
     all->init_ns = 0;

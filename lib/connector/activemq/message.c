@@ -82,12 +82,6 @@ static lii_message_span member(lii_json_writer *w, const char *name, li_slice te
     return (lii_message_span){ at, w->out->len };
 }
 
-static void number(lii_json_writer *w, const char *name, int64_t value)
-{
-    lii_json_key(w, name);
-    lii_json_int(w, value);
-}
-
 /* The next name and value of a map that was entered; 0: there is none. */
 static int next_pair(pn_data_t *map, li_slice *name)
 {
@@ -185,8 +179,8 @@ li_status lii_activemq_write(lii_message *event, pn_message_t *message, const ch
     lii_json_open(&w, '{');
     event->id = member(&w, "messageID", text_of(pn_message_get_id(message), id));
     member(&w, "messageType", lii_slice(kind, LI_Z));
-    number(&w, "timestamp", made_ms);
-    number(&w, "deliveryMode", pn_message_is_durable(message) ? JMS_PERSISTENT : JMS_NON_PERSISTENT);
+    lii_json_member_int(&w, "timestamp", made_ms);
+    lii_json_member_int(&w, "deliveryMode", pn_message_is_durable(message) ? JMS_PERSISTENT : JMS_NON_PERSISTENT);
     member(&w, "correlationID", text_of(pn_message_get_correlation_id(message), id));
     member(&w, "replyTo", lii_slice(pn_message_get_reply_to(message), LI_Z));
     lii_json_key(&w, "destination");
@@ -198,10 +192,10 @@ li_status lii_activemq_write(lii_message *event, pn_message_t *message, const ch
     member(&w, "type", lii_slice(pn_message_get_subject(message), LI_Z));
     if (expires_ms == 0 && left_ms != 0)
         expires_ms = (int64_t)event->arrival_ms + left_ms;
-    number(&w, "expiration", expires_ms);
-    number(&w, "priority", pn_message_get_priority(message));
-    number(&w, "brokerInTime", made_ms);
-    number(&w, "brokerOutTime", (int64_t)event->arrival_ms);
+    lii_json_member_int(&w, "expiration", expires_ms);
+    lii_json_member_int(&w, "priority", pn_message_get_priority(message));
+    lii_json_member_int(&w, "brokerInTime", made_ms);
+    lii_json_member_int(&w, "brokerOutTime", (int64_t)event->arrival_ms);
     lii_json_key(&w, "properties");
     event->headers.at = event->text.len;
     properties(&w, pn_message_properties(message));

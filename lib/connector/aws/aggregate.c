@@ -123,14 +123,6 @@ static int read_aggregate(aggregate *a, lii_json_value text)
     return a->n > 0;
 }
 
-static void write_member(lii_json_writer *w, const char *name, lii_json_value value)
-{
-    if (value.type == LII_JSON_NONE)
-        return;
-    lii_json_key(w, name);
-    lii_json_raw(w, value.ptr, value.len);
-}
-
 /* Writes at most *room user records, and leaves out those that the shard has read before. Returns 1 if it has written
  * the last one. */
 static int write_user_records(const aggregate *a, const lii_aws_shard *shard, lii_json_value record, lii_json_writer *w,
@@ -150,8 +142,8 @@ static int write_user_records(const aggregate *a, const lii_aws_shard *shard, li
             continue;
         lii_json_open(w, '{');
         lii_json_member_string(w, "PartitionKey", key.ptr, key.len);
-        write_member(w, "SequenceNumber", sequence);
-        write_member(w, "ApproximateArrivalTimestamp", arrival);
+        lii_json_member_value(w, "SequenceNumber", sequence);
+        lii_json_member_value(w, "ApproximateArrivalTimestamp", arrival);
         if (i < a->n) {
             lii_json_member_u64(w, "PartsRead", i);
             lii_json_member_u64(w, "PartsOf", sum);

@@ -205,16 +205,6 @@ static void record_close(lii_json_writer *w)
     lii_buf_add_byte(w->out, '\n');
 }
 
-/* No %f here and below: its point depends on the locale. */
-static void member_ms(lii_json_writer *w, const char *name, uint64_t ns)
-{
-    unsigned long long us = (ns + 500) / 1000;
-    char text[32];
-
-    lii_json_key(w, name);
-    lii_json_raw(w, text, (size_t)snprintf(text, sizeof text, "%llu.%03llu", us / 1000, us % 1000));
-}
-
 const char *lii_log_status(const li_invocation *inv)
 {
     return inv->answer_kind == LII_ANSWER_TIMEOUT                       ? "timeout"
@@ -285,7 +275,7 @@ static void report_as_json(li_invocation *inv, lii_buf *log)
         add_status(inv, &w);
         lii_json_key(&w, "metrics");
         lii_json_open(&w, '{');
-        member_ms(&w, "durationMs", inv->answer.duration_ns);
+        lii_json_member_ms(&w, "durationMs", inv->answer.duration_ns);
         lii_json_member_u64(&w, "producedBytes", inv->response_len);
         lii_json_close(&w, '}');
         record_close(&w);
@@ -294,12 +284,12 @@ static void report_as_json(li_invocation *inv, lii_buf *log)
         record_open(inv, log, &w, "platform.report", inv->end_ns);
         lii_json_key(&w, "metrics");
         lii_json_open(&w, '{');
-        member_ms(&w, "durationMs", inv->answer.duration_ns);
+        lii_json_member_ms(&w, "durationMs", inv->answer.duration_ns);
         lii_json_member_u64(&w, "billedDurationMs", lii_billed_ms(inv));
         lii_json_member_u64(&w, "memorySizeMB", inv->code->memory_mb);
         lii_json_member_u64(&w, "maxMemoryUsedMB", memory_used_mb(inv));
         if (inv->answer.init_ns > 0)
-            member_ms(&w, "initDurationMs", inv->answer.init_ns);
+            lii_json_member_ms(&w, "initDurationMs", inv->answer.init_ns);
         lii_json_close(&w, '}');
         add_status(inv, &w);
         record_close(&w);

@@ -122,12 +122,6 @@ static void write_code(lii_json_writer *w, const lii_code *code)
     lii_attributes_write(w, "attributes", code->attributes);
 }
 
-static void write_i64(lii_json_writer *w, const char *name, int64_t number)
-{
-    lii_json_key(w, name);
-    lii_json_int(w, number);
-}
-
 static void add_function(rows *r, const li_function *function, const lii_function_row *row)
 {
     lii_json_writer w;
@@ -136,13 +130,13 @@ static void add_function(rows *r, const li_function *function, const lii_functio
     lii_json_begin(&w, &r->text);
     lii_json_open(&w, '{');
     write_code(&w, row->code);
-    write_i64(&w, "reserved", row->reserved);
+    lii_json_member_int(&w, "reserved", row->reserved);
     lii_json_member_string(&w, "revision", row->revision, LI_Z);
     lii_json_member_u64(&w, "modifiedMs", row->modified_ms);
     lii_json_member_u64(&w, "published", row->n_published);
     lii_json_member_u64(&w, "generation", row->generation);
-    write_i64(&w, "paused", row->is_paused);
-    write_i64(&w, "allowsLoop", row->allows_loop);
+    lii_json_member_int(&w, "paused", row->is_paused);
+    lii_json_member_int(&w, "allowsLoop", row->allows_loop);
     lii_attributes_write(&w, "annotations", row->annotations);
     lii_json_close(&w, '}');
     row_end(r);
@@ -168,14 +162,14 @@ static void add_config(rows *r, const li_function *function, const char *qualifi
     row_begin(r, "event-config", function, qualifier);
     lii_json_begin(&w, &r->text);
     lii_json_open(&w, '{');
-    write_i64(&w, "maxAgeS", config->max_age_s);
-    write_i64(&w, "maxRetries", config->max_retries);
+    lii_json_member_int(&w, "maxAgeS", config->max_age_s);
+    lii_json_member_int(&w, "maxRetries", config->max_retries);
     if (config->backoff_ms >= 0) {
-        write_i64(&w, "backoffMs", config->backoff_ms);
-        write_i64(&w, "backoffMaxMs", config->backoff_max_ms);
+        lii_json_member_int(&w, "backoffMs", config->backoff_ms);
+        lii_json_member_int(&w, "backoffMaxMs", config->backoff_max_ms);
     }
     if (config->jitter_percent >= 0)
-        write_i64(&w, "jitterPercent", config->jitter_percent);
+        lii_json_member_int(&w, "jitterPercent", config->jitter_percent);
     lii_json_member_string(&w, "onSuccess", config->on_success, LI_Z);
     lii_json_member_string(&w, "onFailure", config->on_failure, LI_Z);
     lii_json_member_u64(&w, "modifiedMs", config->modified_ms);

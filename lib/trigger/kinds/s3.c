@@ -419,12 +419,6 @@ static void go_on(lii_json_writer *w, const char *text)
     w->needs_comma = 0;
 }
 
-static void write_slice(lii_json_writer *w, const char *name, li_slice text)
-{
-    if (text.ptr)
-        lii_json_member_string(w, name, text.ptr, text.len);
-}
-
 /* The first id as 16 hexadecimal digits, the other three as base64 of 48 bytes. */
 static void write_request_ids(lii_json_writer *w, const lii_occurrence *o)
 {
@@ -454,8 +448,8 @@ static void write_object(lii_json_writer *w, const lii_occurrence *o)
     if (parts & LII_S3_HAS_SIZE)
         lii_json_member_u64(w, "size", s3->object_size);
     if (parts & LII_S3_HAS_ETAG)
-        write_slice(w, "eTag", lii_s3_etag(s3, o, etag));
-    write_slice(w, "versionId", s3->version_id);
+        lii_json_member_slice(w, "eTag", lii_s3_etag(s3, o, etag));
+    lii_json_member_slice(w, "versionId", s3->version_id);
     if (parts & LII_S3_HAS_SEQUENCER)
         lii_buf_addf(w->out, ",\"sequencer\":\"%016llX\"", (unsigned long long)o->sequence);
 }
@@ -484,16 +478,16 @@ static void build(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
     lii_json_begin(&w, event);
     lii_buf_addf(event, "{\"Records\":[{\"eventVersion\":\"" EVENT_VERSION "\",\"eventSource\":\"aws:s3\",\"awsRegion\":\"%s\",\"eventTime\":\"%s\",",
                  li_engine_get_region(t->engine), time);
-    write_slice(&w, "eventName", s3->event_name);
+    lii_json_member_slice(&w, "eventName", s3->event_name);
     go_on(&w, ",\"userIdentity\":{");
-    write_slice(&w, "principalId", s3->principal_id);
+    lii_json_member_slice(&w, "principalId", s3->principal_id);
     go_on(&w, "},\"requestParameters\":{");
-    write_slice(&w, "sourceIPAddress", s3->source_ip);
+    lii_json_member_slice(&w, "sourceIPAddress", s3->source_ip);
     write_request_ids(&w, o);
     go_on(&w, "\"},\"s3\":{\"s3SchemaVersion\":\"1.0\",");
-    write_slice(&w, "configurationId", options->configuration_id);
+    lii_json_member_slice(&w, "configurationId", options->configuration_id);
     go_on(&w, ",\"bucket\":{");
-    write_slice(&w, "name", options->bucket);
+    lii_json_member_slice(&w, "name", options->bucket);
     go_on(&w, ",\"ownerIdentity\":{\"principalId\":\"EXAMPLE\"},");
     lii_json_member_string(&w, "arn", t->source_arn, LI_Z);
     write_object(&w, o);
