@@ -116,14 +116,11 @@ static int write_spec(const request *r, int is_put, lii_buf *body)
         lii_json_member_string(&w, "Id", r->id, LI_Z);
     if (r->is_disabled || is_put)
         lii_json_member_string(&w, "State", r->is_disabled ? "DISABLED" : "ENABLED", LI_Z);
-    if (r->is_form) {
-        lii_json_key(&w, "ByForm");
-        lii_json_bool(&w, 1);
-    }
+    if (r->is_form)
+        lii_json_member_bool(&w, "ByForm", 1);
     if (r->sample)
         lii_json_member_string(&w, "Sample", r->sample, LI_Z);
-    lii_json_key(&w, "Options");
-    lii_json_raw(&w, r->options ? r->options : "{}", LI_Z);
+    lii_json_member_raw(&w, "Options", r->options ? r->options : "{}", LI_Z);
     lii_json_close(&w, '}');
     return CLI_OK;
 }

@@ -67,8 +67,7 @@ static void put_control_text(control_request *r, const char *name, const char *t
 
 static void put_control_flag(control_request *r, const char *name, int is_true)
 {
-    lii_json_key(&r->out, name);
-    lii_json_bool(&r->out, is_true);
+    lii_json_member_bool(&r->out, name, is_true);
 }
 
 static void put_control_id(control_request *r, const char *name, const li_id *id)

@@ -74,10 +74,8 @@ li_slice lii_error_read(li_slice document, lii_buf *out)
 
         if (v.type == LII_JSON_NONE)
             v = lii_json_get(root, members[i].of_execution, LI_Z);
-        if ((int)v.type == members[i].type) {
-            lii_json_key(&w, members[i].of_execution);
-            lii_json_raw(&w, v.ptr, v.len);
-        }
+        if ((int)v.type == members[i].type)
+            lii_json_member_raw(&w, members[i].of_execution, v.ptr, v.len);
     }
     lii_json_close(&w, '}');
     return lii_slice(out->data, out->len);

@@ -35,16 +35,14 @@ static void write_time(lii_json_writer *w, const char *name, uint64_t ms, int64_
         snprintf(text, sizeof text, "%llu", (unsigned long long)there);
     else
         snprintf(text, sizeof text, "%llu.%03u", (unsigned long long)(there / 1000), (unsigned)(there % 1000));
-    lii_json_key(w, name);
-    lii_json_raw(w, text, strlen(text));
+    lii_json_member_raw(w, name, text, strlen(text));
 }
 
 static void write_json(lii_json_writer *w, const char *name, li_slice json)
 {
     if (!json.ptr)
         return;
-    lii_json_key(w, name);
-    lii_json_raw(w, json.ptr, json.len);
+    lii_json_member_raw(w, name, json.ptr, json.len);
 }
 
 static void write_operation(lii_json_writer *w, const lii_operation *o, int64_t difference, int unit)
@@ -72,10 +70,8 @@ static void write_operation(lii_json_writer *w, const lii_operation *o, int64_t 
         write_time(w, "ScheduledEndTimestamp", o->due_ms, difference, unit);
     if (o->type == LII_TYPE_CALLBACK)
         lii_json_member_slice(w, "CallbackId", o->called->target);
-    if (o->type == LII_TYPE_CONTEXT && o->replays_children) {
-        lii_json_key(w, "ReplayChildren");
-        lii_json_bool(w, 1);
-    }
+    if (o->type == LII_TYPE_CONTEXT && o->replays_children)
+        lii_json_member_bool(w, "ReplayChildren", 1);
     if (o->type != LII_TYPE_WAIT) {
         lii_json_member_slice(w, "Result", o->result);
         write_json(w, "Error", o->error);

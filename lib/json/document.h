@@ -40,8 +40,7 @@ static inline void lii_doc_write(lii_json_writer *w, const char *name, const cJS
         w->out->status = LI_E_NOMEM;
         return;
     }
-    lii_json_key(w, name);
-    lii_json_raw(w, text, strlen(text));
+    lii_json_member_raw(w, name, text, strlen(text));
     cJSON_free(text);
 }
 

@@ -29,10 +29,8 @@ static void write_options(lii_json_writer *w, const lii_mapping_options *o)
         lii_json_member_string(w, "on_failure", o->on_failure, LI_Z);
     if (o->tumbling_ms > 0)
         lii_json_member_u64(w, "tumbling_ms", o->tumbling_ms);
-    if (o->properties) {
-        lii_json_key(w, "properties");
-        lii_json_raw(w, o->properties, strlen(o->properties));
-    }
+    if (o->properties)
+        lii_json_member_raw(w, "properties", o->properties, strlen(o->properties));
     if (o->has_traits)
         lii_json_close(w, '}');
 }
@@ -47,10 +45,8 @@ void lii_mapping_write_given(const li_mapping *m, lii_buf *row)
     lii_json_member_string(&w, "function", m->info.function, LI_Z);
     if (m->options.has_kind)
         lii_json_member_string(&w, "kind", m->info.kind, LI_Z);
-    if (m->filters.len > 0) {
-        lii_json_key(&w, "filters");
-        lii_json_raw(&w, m->filters.data, m->filters.len);
-    }
+    if (m->filters.len > 0)
+        lii_json_member_raw(&w, "filters", m->filters.data, m->filters.len);
     write_options(&w, &m->options);
     lii_json_member_u64(&w, "window_ms", m->info.window_ms);
     lii_json_member_u64(&w, "batch_size", m->info.batch_size);

@@ -218,8 +218,7 @@ void lii_events_preview_input(const li_trigger *t, li_slice sample, lii_json_wri
     if (input.status == LI_OK && lii_json_check(input.data, input.len, LII_JSON_DEPTH, NULL) != 0) {
         lii_json_member_string(w, "event", input.data, input.len);
     } else if (input.status == LI_OK) {
-        lii_json_key(w, "event");
-        lii_json_raw(w, input.data, input.len);
+        lii_json_member_raw(w, "event", input.data, input.len);
     } else if (input.status == LI_E_JSON) {
         lii_json_member_string(w, "text", input.data, input.len);
         lii_json_member_string(w, "error", no_json, LI_Z);

@@ -172,8 +172,7 @@ static li_status write_envelope(const lii_occurrence *o, const entry *e, lii_buf
         lii_json_raw(&w, e->resources.ptr, e->resources.len);
     else
         lii_json_raw(&w, "[]", 2);
-    lii_json_key(&w, "detail");
-    lii_json_raw(&w, detail.ptr, detail.len);
+    lii_json_member_raw(&w, "detail", detail.ptr, detail.len);
     if (e->replay.type == LII_JSON_STRING)
         lii_json_member_raw(&w, "replay-name", e->replay.ptr, e->replay.len);
     lii_json_close(&w, '}');
@@ -499,8 +498,7 @@ li_status lii_events_put_record(lii_bus *bus, const li_record *record, li_trigge
     lii_json_string(&w, record->function_arn.ptr, record->function_arn.len);
     lii_json_close(&w, ']');
     write_trace_header(&w, record);
-    lii_json_key(&w, "detail");
-    lii_json_raw(&w, record->body.ptr, record->body.len);
+    lii_json_member_raw(&w, "detail", record->body.ptr, record->body.len);
     lii_json_close(&w, '}');
     status = text.status;
     object = lii_json_root(text.data, text.len);

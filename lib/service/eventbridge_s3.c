@@ -108,10 +108,7 @@ static void write_detail(lii_json_writer *w, const lii_occurrence *o, const stru
     for (i = 0; i < sizeof more / sizeof *more; i++) {
         lii_json_value value = lii_occurrence_get(o, more[i].in_notification);
 
-        if (value.type != LII_JSON_NONE) {
-            lii_json_key(w, more[i].name);
-            lii_json_raw(w, value.ptr, value.len);
-        }
+        lii_json_member_value(w, more[i].name, value);
     }
     lii_json_close(w, '}');
 }

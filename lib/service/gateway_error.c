@@ -76,8 +76,7 @@ static void write_error(lii_buf *out, const struct error *e, li_slice quoted, co
 
     lii_json_begin(&w, out);
     lii_json_open(&w, '{');
-    lii_json_key(&w, "message");
-    lii_json_raw(&w, quoted.ptr, quoted.len);
+    lii_json_member_raw(&w, "message", quoted.ptr, quoted.len);
     lii_json_member_string(&w, "messageString", quoted.ptr, quoted.len);
     lii_json_member_string(&w, "responseType", type, LI_Z);
     lii_json_key(&w, "validationErrorString");

@@ -54,8 +54,7 @@ static void write_authorizer(lii_json_writer *w, const lii_occurrence *o, int is
     } else if (h->authorizer.len > 0 && is_v2) {
         lii_json_key(w, "authorizer");
         lii_json_open(w, '{');
-        lii_json_key(w, h->authorizer_type);
-        lii_json_raw(w, h->authorizer.data, h->authorizer.len);
+        lii_json_member_raw(w, h->authorizer_type, h->authorizer.data, h->authorizer.len);
         lii_json_close(w, '}');
     } else if (h->authorizer.len > 0 || given.type == LII_JSON_OBJECT) {
         lii_json_key(w, "authorizer");
@@ -232,8 +231,7 @@ static void write_stage_variables(lii_json_writer *w, const li_trigger *t, int n
     lii_json_value variables = lii_option_json(t, "stageVariables");
 
     if (variables.type == LII_JSON_OBJECT && variables.len > 2) {
-        lii_json_key(w, "stageVariables");
-        lii_json_raw(w, variables.ptr, variables.len);
+        lii_json_member_raw(w, "stageVariables", variables.ptr, variables.len);
     } else if (null_if_none) {
         lii_json_key(w, "stageVariables");
         lii_json_null(w);

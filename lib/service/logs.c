@@ -118,8 +118,7 @@ static void write_event(lii_json_writer *w, const lii_occurrence *o, lii_json_va
         lii_json_raw(w, time.ptr, time.len);
     else
         lii_json_u64(w, o->time_ms);
-    lii_json_key(w, "message");
-    lii_json_raw(w, message.ptr, message.len);
+    lii_json_member_raw(w, "message", message.ptr, message.len);
     if (m->n > 0) {
         lii_json_key(w, "extractedFields");
         lii_json_open(w, '{');
@@ -144,10 +143,8 @@ static void write_document(const li_trigger *t, const lii_occurrence *o, lii_buf
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "messageType", "DATA_MESSAGE", LI_Z);
     lii_json_member_string(&w, "owner", li_engine_get_account(t->engine), LI_Z);
-    lii_json_key(&w, "logGroup");
-    lii_json_raw(&w, group.ptr, group.len);
-    lii_json_key(&w, "logStream");
-    lii_json_raw(&w, stream.ptr, stream.len);
+    lii_json_member_raw(&w, "logGroup", group.ptr, group.len);
+    lii_json_member_raw(&w, "logStream", stream.ptr, stream.len);
     lii_json_key(&w, "subscriptionFilters");
     lii_json_open(&w, '[');
     lii_json_string(&w, name.ptr, name.len);

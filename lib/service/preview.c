@@ -239,8 +239,7 @@ static void write_preview(li_engine *engine, const lii_trigger_kind *kind, li_tr
         status = try(engine, kind, s, &t, &err);
     lii_json_open(w, '{');
     lii_json_member_string(w, "kind", kind->name, LI_Z);
-    lii_json_key(w, "isValid");
-    lii_json_bool(w, status == LI_OK);
+    lii_json_member_bool(w, "isValid", status == LI_OK);
     if (status == LI_OK) {
         write_command(s, kind, w);
     } else {

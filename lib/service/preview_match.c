@@ -155,8 +155,7 @@ static void match_pattern(li_engine *engine, int32_t dialect, li_slice pattern, 
     else if (status != LI_OK)
         lii_json_member_string(w, "sampleError", err.text[0] ? err.text : li_strerror(status), LI_Z);
     else if (sample.ptr) {
-        lii_json_key(w, "matches");
-        lii_json_bool(w, is_match);
+        lii_json_member_bool(w, "matches", is_match);
     }
     li_pattern_free(compiled);
 }
@@ -170,8 +169,7 @@ static void match_log(li_slice pattern, li_slice sample, lii_json_writer *w)
     if (lii_log_pattern_check(pattern, &err) != LI_OK) {
         lii_json_member_string(w, "error", err.text, LI_Z);
     } else if (sample.ptr) {
-        lii_json_key(w, "matches");
-        lii_json_bool(w, lii_log_pattern_takes(pattern, sample, names, values, &n));
+        lii_json_member_bool(w, "matches", lii_log_pattern_takes(pattern, sample, names, values, &n));
     }
 }
 

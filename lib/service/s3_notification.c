@@ -56,8 +56,7 @@ static li_status read_rule(lii_json_value rule, lii_json_writer *w, int seen[2],
         return lii_option_wrong("FilterRules", err, "the Name of a filter rule must be prefix or suffix");
     if (seen[is_suffix]++)
         return lii_option_wrong("FilterRules", err, "a filter can have at most one prefix and one suffix");
-    lii_json_key(w, is_suffix ? "suffix" : "prefix");
-    lii_json_raw(w, value.ptr, value.len);
+    lii_json_member_raw(w, is_suffix ? "suffix" : "prefix", value.ptr, value.len);
     return LI_OK;
 }
 
@@ -124,16 +123,11 @@ static li_status read_configuration(reading *x, const struct list *of, lii_json_
     lii_json_begin(&w, &x->texts);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "bucket", x->bucket.ptr, x->bucket.len);
-    lii_json_key(&w, "events");
-    lii_json_raw(&w, events.ptr, events.len);
-    if (of != lists) {
-        lii_json_key(&w, "targetArn");
-        lii_json_raw(&w, function.ptr, function.len);
-    }
-    if (id.type == LII_JSON_STRING) {
-        lii_json_key(&w, "configurationId");
-        lii_json_raw(&w, id.ptr, id.len);
-    }
+    lii_json_member_raw(&w, "events", events.ptr, events.len);
+    if (of != lists)
+        lii_json_member_raw(&w, "targetArn", function.ptr, function.len);
+    if (id.type == LII_JSON_STRING)
+        lii_json_member_raw(&w, "configurationId", id.ptr, id.len);
     status = read_filter(lii_json_get(one, "Filter", LI_Z), &w, err);
     lii_json_close(&w, '}');
     p->end = x->texts.len;

@@ -72,8 +72,7 @@ static void write_invoke_output(const li_invoke_result *result, lii_reaction *a)
     lii_json_begin(&w, &a->body);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "ExecutedVersion", result->executed_version, LI_Z);
-    lii_json_key(&w, "Payload");
-    lii_json_raw(&w, result->payload_len ? result->payload : "null", result->payload_len ? result->payload_len : 4);
+    lii_json_member_raw(&w, "Payload", result->payload_len ? result->payload : "null", result->payload_len ? result->payload_len : 4);
     lii_json_key(&w, "SdkHttpMetadata");
     lii_json_open(&w, '{');
     lii_json_key(&w, "HttpHeaders");
@@ -83,8 +82,7 @@ static void write_invoke_output(const li_invoke_result *result, lii_reaction *a)
     lii_json_member_string(&w, "X-Amz-Executed-Version", result->executed_version, LI_Z);
     lii_json_member_string(&w, "x-amzn-RequestId", id, LI_Z);
     lii_json_close(&w, '}');
-    lii_json_key(&w, "HttpStatusCode");
-    lii_json_u64(&w, 200);
+    lii_json_member_u64(&w, "HttpStatusCode", 200);
     lii_json_close(&w, '}');
     lii_json_key(&w, "SdkResponseMetadata");
     lii_json_open(&w, '{');

@@ -170,8 +170,7 @@ static void write_members(lii_json_writer *w, const char *p)
         lii_json_open(w, '{');
         lii_json_member_string(w, "name", p, colon);
         lii_json_member_string(w, "type", type_word(p[colon + 1]), LI_Z);
-        lii_json_key(w, "required");
-        lii_json_bool(w, p[n - 1] == '!');
+        lii_json_member_bool(w, "required", p[n - 1] == '!');
         lii_json_close(w, '}');
         p += n + (p[n] == ' ');
     }

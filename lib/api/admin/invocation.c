@@ -65,8 +65,7 @@ void lii_history_write_payload(lii_json_writer *w, const char *name, const li_hi
     lii_json_member_u64(w, size_name, e->full_len);
     if (e->text.len < e->full_len) {
         snprintf(size_name, sizeof size_name, "%sIsTruncated", name);
-        lii_json_key(w, size_name);
-        lii_json_bool(w, 1);
+        lii_json_member_bool(w, size_name, 1);
     }
 }
 
@@ -144,10 +143,8 @@ static void write_outcome(lii_json_writer *w, const li_history_entry *e)
     lii_json_member_u64(w, "InitDurationUs", e->init_ns / 1000);
     if (strcmp(e->what, "error") == 0 && lii_json_check(e->text.ptr, e->text.len, LII_JSON_DEPTH, NULL) == 0)
         type = lii_json_get(lii_json_root(e->text.ptr, e->text.len), "errorType", LI_Z);
-    if (type.type == LII_JSON_STRING && type.len < 200) {
-        lii_json_key(w, "ErrorType");
-        lii_json_raw(w, type.ptr, type.len);
-    }
+    if (type.type == LII_JSON_STRING && type.len < 200)
+        lii_json_member_raw(w, "ErrorType", type.ptr, type.len);
 }
 
 static int32_t fill_row(void *user, const li_history_entry *e)

@@ -96,8 +96,7 @@ static void write_findings(history_detail *d)
     lii_json_close(&d->findings, ']');
     if (d->n_findings == 0 || d->finding_list.status != LI_OK)
         return;
-    lii_json_key(&d->w, "Findings");
-    lii_json_raw(&d->w, d->finding_list.data, d->finding_list.len);
+    lii_json_member_raw(&d->w, "Findings", d->finding_list.data, d->finding_list.len);
 }
 
 static void get_invocation(lii_request *request)

@@ -11,17 +11,12 @@ static void add_row(void *user, const li_config_row *row)
     lii_json_open(w, '{');
     lii_json_member_string(w, "Name", row->name, LI_Z);
     lii_json_member_string(w, "Help", row->help, LI_Z);
-    lii_json_key(w, "Value");
-    lii_json_int(w, row->value);
-    lii_json_key(w, "Default");
-    lii_json_int(w, row->standard);
-    lii_json_key(w, "Lowest");
-    lii_json_int(w, row->lowest);
-    lii_json_key(w, "Highest");
-    lii_json_int(w, row->highest);
+    lii_json_member_int(w, "Value", row->value);
+    lii_json_member_int(w, "Default", row->standard);
+    lii_json_member_int(w, "Lowest", row->lowest);
+    lii_json_member_int(w, "Highest", row->highest);
     if (row->used >= 0) {
-        lii_json_key(w, "Used");
-        lii_json_int(w, row->used);
+        lii_json_member_int(w, "Used", row->used);
         lii_json_member_string(w, "Beyond", row->status == LI_OK ? "the oldest goes" : li_status_name(row->status), LI_Z);
     }
     lii_json_close(w, '}');

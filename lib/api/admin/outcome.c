@@ -41,10 +41,8 @@ static void get_outcome(lii_request *request)
         lii_json_close(&w, '}');
     }
     lii_json_close(&w, ']');
-    if (o.record) {
-        lii_json_key(&w, "Record");
-        lii_json_raw(&w, o.record, o.record_len);
-    }
+    if (o.record)
+        lii_json_member_raw(&w, "Record", o.record, o.record_len);
     lii_json_close(&w, '}');
     li_outcome_fini(&o);
     lii_reply(request, 200);

@@ -24,8 +24,7 @@ static void write_function(void *user, const li_function_info *info)
     lii_json_open(&o->w, '{');
     lii_json_member_string(&o->w, "FunctionName", info->name, LI_Z);
     lii_json_member_string(&o->w, "Description", info->description, LI_Z);
-    lii_json_key(&o->w, "IsPaused");
-    lii_json_bool(&o->w, info->is_paused);
+    lii_json_member_bool(&o->w, "IsPaused", info->is_paused);
     lii_json_member_u64(&o->w, "Invocations", m.invocations);
     lii_json_member_u64(&o->w, "Errors", m.errors);
     lii_json_member_u64(&o->w, "Throttles", m.throttles);
@@ -70,10 +69,8 @@ static void write_urls(void *user, const char *json, size_t len)
             continue;
         lii_json_open(&o->w, '{');
         lii_json_member_string(&o->w, "FunctionName", o->function, LI_Z);
-        lii_json_key(&o->w, "Qualifier");
-        lii_json_raw(&o->w, qualifier.ptr, qualifier.len);
-        lii_json_key(&o->w, "Id");
-        lii_json_raw(&o->w, id.ptr, id.len);
+        lii_json_member_raw(&o->w, "Qualifier", qualifier.ptr, qualifier.len);
+        lii_json_member_raw(&o->w, "Id", id.ptr, id.len);
         lii_json_close(&o->w, '}');
     }
 }

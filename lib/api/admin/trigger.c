@@ -20,8 +20,7 @@ static void write_trigger(void *user, const li_trigger_info *info)
     lii_json_member_string(w, "FunctionName", info->function, LI_Z);
     lii_json_member_string(w, "SourceArn", info->source_arn, LI_Z);
     lii_json_member_string(w, "State", info->is_enabled ? "ENABLED" : "DISABLED", LI_Z);
-    lii_json_key(w, "Options");
-    lii_json_raw(w, info->options_len ? info->options : "{}", info->options_len ? info->options_len : 2);
+    lii_json_member_raw(w, "Options", info->options_len ? info->options : "{}", info->options_len ? info->options_len : 2);
     lii_json_member_u64(w, "Deliveries", info->deliveries);
     lii_json_member_u64(w, "Failures", info->failures);
     if (info->last_result) {
@@ -86,8 +85,7 @@ static void write_partition(void *w, const li_partition_progress *progress)
     lii_json_member_u64(w, "Attempts", progress->attempts);
     if (progress->error)
         lii_json_member_string(w, "Error", progress->error, LI_Z);
-    lii_json_key(w, "Stalled");
-    lii_json_bool(w, progress->is_stalled);
+    lii_json_member_bool(w, "Stalled", progress->is_stalled);
     lii_json_close(w, '}');
 }
 

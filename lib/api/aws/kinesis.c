@@ -334,8 +334,7 @@ static void list_streams(const lii_aws_call *call, const cJSON *body)
             left--;
         }
     lii_json_close(&w, ']');
-    lii_json_key(&w, "HasMoreStreams");
-    lii_json_bool(&w, i < n);
+    lii_json_member_bool(&w, "HasMoreStreams", i < n);
     if (i < n)
         lii_json_member_string(&w, "NextToken", names[i - 1], LI_Z);
     lii_json_close(&w, '}');

@@ -241,8 +241,7 @@ static void reply_page(const lii_aws_call *call, log_query *q)
         write_token(&w, "nextForwardToken", 'f', q->until);
         write_token(&w, "nextBackwardToken", 'b', q->after);
     } else {
-        lii_json_key(&w, "searchedLogStreams");
-        lii_json_raw(&w, "[]", 2);
+        lii_json_member_raw(&w, "searchedLogStreams", "[]", 2);
         if (q->has_more && q->is_backward)
             write_token(&w, "nextToken", 'b', q->after);
         else if (q->has_more)

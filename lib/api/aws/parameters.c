@@ -325,8 +325,7 @@ void lii_aws_write_failure(const lii_aws_call *call, const cJSON *entry, li_stat
 
     lii_json_open(w, '{');
     lii_json_member_string(w, "Id", lii_aws_text(entry, "Id"), LI_Z);
-    lii_json_key(w, "SenderFault");
-    lii_json_bool(w, is_invalid);
+    lii_json_member_bool(w, "SenderFault", is_invalid);
     if (is_invalid) {
         lii_json_member_string(w, "Code", error->code, LI_Z);
         lii_json_member_string(w, "Message", error->text, LI_Z);

@@ -22,8 +22,7 @@ static void write_weight(lii_json_writer *w, const char *version, double weight)
     lii_json_open(w, '{');
     lii_json_key(w, "AdditionalVersionWeights");
     lii_json_open(w, '{');
-    lii_json_key(w, version);
-    lii_json_raw(w, text, (size_t)n);
+    lii_json_member_raw(w, version, text, (size_t)n);
     lii_json_close(w, '}');
     lii_json_close(w, '}');
 }

@@ -40,10 +40,8 @@ static void write_image(void *user, const char *json, size_t len)
     if (uri.type != LII_JSON_STRING)
         return;
     lii_json_member_string(w, "RepositoryType", "ECR", LI_Z);
-    lii_json_key(w, "ImageUri");
-    lii_json_raw(w, uri.ptr, uri.len);
-    lii_json_key(w, "ResolvedImageUri");
-    lii_json_raw(w, uri.ptr, uri.len);
+    lii_json_member_raw(w, "ImageUri", uri.ptr, uri.len);
+    lii_json_member_raw(w, "ResolvedImageUri", uri.ptr, uri.len);
 }
 
 void lii_code_location(lii_request *request, const li_function_info *f, lii_json_writer *w)

@@ -61,8 +61,7 @@ void lii_write_time(lii_json_writer *w, const char *name, uint64_t ms)
     if (ms == 0)
         return;
     snprintf(text, sizeof text, "%llu.%03u", (unsigned long long)(ms / 1000), (unsigned)(ms % 1000));
-    lii_json_key(w, name);
-    lii_json_raw(w, text, strlen(text));
+    lii_json_member_raw(w, name, text, strlen(text));
 }
 
 int lii_query_bool(lii_request *request, const char *name, int standard, int *value)
@@ -256,22 +255,17 @@ static void write_execution(void *user, const li_durable_info *info)
         lii_json_key(w, "PauseDetails");
         lii_json_open(w, '{');
         lii_write_time(w, "PauseRequestTimestamp", info->pause_ms);
-        if (info->pause_reason.ptr)
-            lii_json_member_string(w, "Reason", info->pause_reason.ptr, info->pause_reason.len);
-        lii_json_key(w, "ExecutionTimeoutPaused");
-        lii_json_bool(w, !(info->flags & LI_DURABLE_TIMEOUT_RUNS));
+        lii_json_member_slice(w, "Reason", info->pause_reason);
+        lii_json_member_bool(w, "ExecutionTimeoutPaused", !(info->flags & LI_DURABLE_TIMEOUT_RUNS));
         lii_json_close(w, '}');
     }
-    lii_json_key(w, "ExecutionDataIncluded");
-    lii_json_bool(w, l->with_data);
+    lii_json_member_bool(w, "ExecutionDataIncluded", l->with_data);
     if (l->with_data && info->input.ptr)
         lii_json_member_string(w, "InputPayload", info->input.ptr, info->input.len);
     if (l->with_data && info->result.ptr)
         lii_json_member_string(w, "Result", info->result.ptr, info->result.len);
-    if (l->with_data && info->error.ptr) {
-        lii_json_key(w, "Error");
-        lii_json_raw(w, info->error.ptr, info->error.len);
-    }
+    if (l->with_data && info->error.ptr)
+        lii_json_member_raw(w, "Error", info->error.ptr, info->error.len);
     lii_json_close(w, '}');
 }
 

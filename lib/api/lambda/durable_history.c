@@ -28,8 +28,7 @@ static void write_data(const history *h, lii_json_writer *w, const char *name, l
         else
             lii_json_string(w, data.ptr, data.len);
     }
-    lii_json_key(w, "Truncated");
-    lii_json_bool(w, !h->with_data && data.ptr);
+    lii_json_member_bool(w, "Truncated", !h->with_data && data.ptr);
     lii_json_close(w, '}');
 }
 
@@ -76,8 +75,7 @@ static void write_details(const history *h, lii_json_writer *w, const li_durable
         lii_write_time(w, "PauseRequestTimestamp", e->start_ms);
         if (e->payload.ptr)
             write_data(h, w, "Reason", e->payload, 0);
-        lii_json_key(w, "ExecutionTimeoutPaused");
-        lii_json_bool(w, !(e->flags & LI_DURABLE_TIMEOUT_RUNS));
+        lii_json_member_bool(w, "ExecutionTimeoutPaused", !(e->flags & LI_DURABLE_TIMEOUT_RUNS));
         return;
     case LI_DURABLE_EXECUTION_RESUMED:
         lii_write_time(w, "ResumeRequestTimestamp", e->start_ms);

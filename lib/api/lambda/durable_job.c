@@ -159,10 +159,8 @@ static void write_one(void *user, const li_durable_job *job)
     write_names(&l->page.w, job);
     lii_write_time(&l->page.w, "StartTimestamp", job->start_ms);
     lii_write_time(&l->page.w, "EndTimestamp", job->end_ms);
-    if (job->version.ptr)
-        lii_json_member_string(&l->page.w, "Qualifier", job->version.ptr, job->version.len);
-    lii_json_key(&l->page.w, "DryRun");
-    lii_json_bool(&l->page.w, job->flags & LI_DURABLE_JOB_DRY_RUN);
+    lii_json_member_slice(&l->page.w, "Qualifier", job->version);
+    lii_json_member_bool(&l->page.w, "DryRun", job->flags & LI_DURABLE_JOB_DRY_RUN);
     lii_json_close(&l->page.w, '}');
 }
 
@@ -211,8 +209,7 @@ static void write_details(void *user, const li_durable_job *job)
     lii_write_time(w, "EndTimestamp", job->end_ms);
     lii_json_key(w, "StopDurableExecutionsByFunctionDetails");
     lii_json_open(w, '{');
-    if (job->version.ptr)
-        lii_json_member_string(w, "Qualifier", job->version.ptr, job->version.len);
+    lii_json_member_slice(w, "Qualifier", job->version);
     lii_json_key(w, "ExecutionStatuses");
     lii_json_open(w, '[');
     if (job->flags & LI_DURABLE_JOB_RUNNING)
@@ -221,12 +218,10 @@ static void write_details(void *user, const li_durable_job *job)
         lii_json_string(w, "PAUSED", 6);
     lii_json_close(w, ']');
     lii_write_time(w, "StartedBefore", job->started_before_ms);
-    lii_json_key(w, "DryRun");
-    lii_json_bool(w, job->flags & LI_DURABLE_JOB_DRY_RUN);
+    lii_json_member_bool(w, "DryRun", job->flags & LI_DURABLE_JOB_DRY_RUN);
     lii_json_member_u64(w, "ApproximateExecutionsToStopCount", job->n_found);
     lii_json_member_u64(w, "StoppedExecutionCount", job->n_stopped);
-    if (job->reason.ptr)
-        lii_json_member_string(w, "StopReason", job->reason.ptr, job->reason.len);
+    lii_json_member_slice(w, "StopReason", job->reason);
     lii_json_close(w, '}');
     lii_json_close(w, '}');
 }

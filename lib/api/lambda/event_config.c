@@ -24,8 +24,7 @@ static void write_config(lii_json_writer *w, const li_event_config_info *c)
                      (unsigned long long)(c->modified_ms % 1000));
 
     lii_json_open(w, '{');
-    lii_json_key(w, "LastModified");
-    lii_json_raw(w, seconds, (size_t)n);
+    lii_json_member_raw(w, "LastModified", seconds, (size_t)n);
     lii_json_member_string(w, "FunctionArn", c->function_arn, LI_Z);
     if (c->max_retries >= 0)
         lii_json_member_u64(w, "MaximumRetryAttempts", (uint64_t)c->max_retries);

@@ -63,10 +63,8 @@ static void write_on_failure(lii_json_writer *w, lii_json_value on_failure)
     lii_json_open(w, '{');
     lii_json_key(w, "OnFailure");
     lii_json_open(w, '{');
-    if (on_failure.type == LII_JSON_STRING) {
-        lii_json_key(w, "Destination");
-        lii_json_raw(w, on_failure.ptr, on_failure.len);
-    }
+    if (on_failure.type == LII_JSON_STRING)
+        lii_json_member_raw(w, "Destination", on_failure.ptr, on_failure.len);
     lii_json_close(w, '}');
     lii_json_close(w, '}');
 }
@@ -89,8 +87,7 @@ static void write_stream(lii_json_writer *w, lii_json_value more, lii_json_value
         int64_t at_ms = lii_json_get_i64(more, "position_ms", 0);
         int len = snprintf(text, sizeof text, "%lld.%03lld", (long long)at_ms / 1000, (long long)at_ms % 1000);
 
-        lii_json_key(w, "StartingPositionTimestamp");
-        lii_json_raw(w, text, (size_t)(at_ms % 1000 ? len : len - 4));
+        lii_json_member_raw(w, "StartingPositionTimestamp", text, (size_t)(at_ms % 1000 ? len : len - 4));
     }
     if (has_all)
         lii_json_member_int(w, "ParallelizationFactor", lii_json_get_i64(more, "parallel", 0));
@@ -98,10 +95,8 @@ static void write_stream(lii_json_writer *w, lii_json_value more, lii_json_value
         lii_json_member_int(w, "MaximumRetryAttempts", attempts - 1);
     if (has_all || age_ms > 0)
         lii_json_member_int(w, "MaximumRecordAgeInSeconds", age_ms ? age_ms / 1000 : -1);
-    if (has_all || is_halving) {
-        lii_json_key(w, "BisectBatchOnFunctionError");
-        lii_json_bool(w, is_halving);
-    }
+    if (has_all || is_halving)
+        lii_json_member_bool(w, "BisectBatchOnFunctionError", is_halving);
     if (has_all)
         lii_json_member_int(w, "TumblingWindowInSeconds", lii_json_get_i64(more, "tumbling_ms", 0) / 1000);
     if (has_all || on_failure.type == LII_JSON_STRING)
@@ -175,8 +170,7 @@ static void write_mapping(void *user, const char *settings, size_t len)
     write_function(w, x->engine, m->function);
     snprintf(text, sizeof text, "%llu.%03u", (unsigned long long)(m->changed_ms / 1000),
              (unsigned)(m->changed_ms % 1000));
-    lii_json_key(w, "LastModified");
-    lii_json_raw(w, text, strlen(text));
+    lii_json_member_raw(w, "LastModified", text, strlen(text));
     lii_json_member_string(w, "State", x->state ? x->state : m->state, LI_Z);
     lii_json_member_string(w, "StateTransitionReason", transition_reason(m, kind), LI_Z);
     if (has_all || m->response_types) {

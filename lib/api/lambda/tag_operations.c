@@ -50,10 +50,8 @@ static void list_tags(lii_request *request)
     lii_json_open(&w, '{');
     empty = request->out.len;
     lii_tags_write(request->engine, &info, &w);
-    if (request->out.len == empty) {
-        lii_json_key(&w, "Tags");
-        lii_json_raw(&w, "{}", 2);
-    }
+    if (request->out.len == empty)
+        lii_json_member_raw(&w, "Tags", "{}", 2);
     lii_json_close(&w, '}');
     lii_reply(request, 200);
 }

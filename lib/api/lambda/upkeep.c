@@ -36,8 +36,7 @@ static void reply_management(lii_request *request, const li_function_info *info,
     lii_json_begin(&w, &request->out);
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "UpdateRuntimeOn", on.ptr ? on.ptr : "Auto", LI_Z);
-    if (arn.ptr)
-        lii_json_member_string(&w, "RuntimeVersionArn", arn.ptr, arn.len);
+    lii_json_member_slice(&w, "RuntimeVersionArn", arn);
     lii_json_key(&w, "FunctionArn");
     lii_buf_addf(&request->out, "\"%s%s%s\"", info->arn, qualifier[0] ? ":" : "", qualifier);
     w.needs_comma = 1;

@@ -186,8 +186,7 @@ void lii_permissions_summarize(lii_request *request)
     lii_json_member_u64(&w, "Allowed", s.n_calls[LII_CALL_ALLOWED]);
     lii_json_member_u64(&w, "NotAllowed", s.n_calls[LII_CALL_REFUSED]);
     lii_json_member_u64(&w, "NotJudged", s.n_calls[LII_CALL_UNJUDGED]);
-    lii_json_key(&w, "IsEnforced");
-    lii_json_bool(&w, s.is_enforced);
+    lii_json_member_bool(&w, "IsEnforced", s.is_enforced);
     if (s.text.status == LI_OK)
         lii_json_member_string(&w, "Text", s.text.data, s.text.len);
     else

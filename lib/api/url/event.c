@@ -127,8 +127,7 @@ static void write_headers(const lii_request *request, const lii_url *url, const 
     if (request->given.tls_cipher.ptr)
         lii_json_member_string(w, "x-amzn-tls-cipher-suite", request->given.tls_cipher.ptr,
                                request->given.tls_cipher.len);
-    if (tls.ptr)
-        lii_json_member_string(w, "x-amzn-tls-version", tls.ptr, tls.len);
+    lii_json_member_slice(w, "x-amzn-tls-version", tls);
     lii_json_member_string(w, "x-amzn-trace-id", trace, LI_Z);
     lii_json_close(w, '}');
 }
@@ -301,8 +300,7 @@ static void write_body(const lii_request *request, lii_json_writer *w)
             w->needs_comma = 1;
         }
     }
-    lii_json_key(w, "isBase64Encoded");
-    lii_json_bool(w, !is_plain);
+    lii_json_member_bool(w, "isBase64Encoded", !is_plain);
 }
 
 /* ---- the whole */

@@ -64,10 +64,8 @@ static void write_attributes(lii_json_writer *w, const lii_sqs_message *m, size_
         lii_json_key_text(w, a->name.ptr, a->name.len);
         lii_json_open(w, '{');
         write_value(w, a);
-        lii_json_key(w, "stringListValues");
-        lii_json_raw(w, "[]", 2);
-        lii_json_key(w, "binaryListValues");
-        lii_json_raw(w, "[]", 2);
+        lii_json_member_raw(w, "stringListValues", "[]", 2);
+        lii_json_member_raw(w, "binaryListValues", "[]", 2);
         lii_json_member_string(w, "dataType", a->type.ptr, a->type.len);
         lii_json_close(w, '}');
     }

@@ -187,8 +187,7 @@ li_status lii_activemq_write(lii_message *event, pn_message_t *message, const ch
     lii_json_open(&w, '{');
     member(&w, "physicalName", lii_slice(queue, LI_Z));
     lii_json_close(&w, '}');
-    lii_json_key(&w, "redelivered");
-    lii_json_bool(&w, pn_message_get_delivery_count(message) > 0);
+    lii_json_member_bool(&w, "redelivered", pn_message_get_delivery_count(message) > 0);
     member(&w, "type", lii_slice(pn_message_get_subject(message), LI_Z));
     if (expires_ms == 0 && left_ms != 0)
         expires_ms = (int64_t)event->arrival_ms + left_ms;

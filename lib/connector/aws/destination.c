@@ -213,8 +213,7 @@ static void write_event(lii_json_writer *w, li_slice body)
 
     for (i = 0; i < sizeof names / sizeof names[0]; i++) {
         value = lii_json_get(event, names[i][0], LI_Z);
-        lii_json_key(w, names[i][1]);
-        lii_json_raw(w, value.ptr, value.len);
+        lii_json_member_raw(w, names[i][1], value.ptr, value.len);
     }
     value = lii_json_get(event, "detail", LI_Z);
     lii_json_member_string(w, "Detail", value.ptr, value.len);

@@ -171,10 +171,8 @@ static void receive_locked(lii_sqs_source *s, lii_sqs_receive *x, size_t max)
         lii_json_member_u64(&w, "VisibilityTimeout", s->override_ms / 1000);
     lii_json_key(&w, "AttributeNames"); /* older servers do not know MessageSystemAttributeNames */
     lii_json_raw(&w, "[\"All\"]", 7);
-    lii_json_key(&w, "MessageSystemAttributeNames");
-    lii_json_raw(&w, "[\"All\"]", 7);
-    lii_json_key(&w, "MessageAttributeNames");
-    lii_json_raw(&w, "[\"All\"]", 7);
+    lii_json_member_raw(&w, "MessageSystemAttributeNames", "[\"All\"]", 7);
+    lii_json_member_raw(&w, "MessageAttributeNames", "[\"All\"]", 7);
     if (s->is_fifo)
         lii_json_member_string(&w, "ReceiveRequestAttemptId", x->attempt, LI_Z);
     lii_json_close(&w, '}');

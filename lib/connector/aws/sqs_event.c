@@ -11,8 +11,7 @@ static void member(lii_json_writer *w, const char *name, lii_json_value value)
 {
     if (value.type != LII_JSON_STRING)
         return;
-    lii_json_key(w, name);
-    lii_json_raw(w, value.ptr, value.len);
+    lii_json_member_raw(w, name, value.ptr, value.len);
 }
 
 /* The service model makes every member of a message optional, but handlers expect these in every record. */
@@ -56,10 +55,8 @@ static void write_message_attributes(lii_json_writer *w, lii_json_value all)
         lii_json_open(w, '{');
         member(w, "stringValue", lii_json_get(a, "StringValue", LI_Z));
         member(w, "binaryValue", lii_json_get(a, "BinaryValue", LI_Z));
-        lii_json_key(w, "stringListValues");
-        lii_json_raw(w, "[]", 2);
-        lii_json_key(w, "binaryListValues");
-        lii_json_raw(w, "[]", 2);
+        lii_json_member_raw(w, "stringListValues", "[]", 2);
+        lii_json_member_raw(w, "binaryListValues", "[]", 2);
         member(w, "dataType", lii_json_get(a, "DataType", LI_Z));
         lii_json_close(w, '}');
     }

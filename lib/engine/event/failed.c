@@ -349,10 +349,8 @@ static int copy_short_error(const lii_ending *e, lii_json_writer *w)
     }
     if (type.type != LII_JSON_STRING || message.type != LII_JSON_STRING || message.len == strlen("\"\""))
         return 0;
-    lii_json_key(w, "errorType");
-    lii_json_raw(w, type.ptr, type.len);
-    lii_json_key(w, "errorMessage");
-    lii_json_raw(w, message.ptr, message.len);
+    lii_json_member_raw(w, "errorType", type.ptr, type.len);
+    lii_json_member_raw(w, "errorMessage", message.ptr, message.len);
     return 1;
 }
 

@@ -42,8 +42,7 @@ static void response_payload(lii_json_writer *w, const lii_ending *e)
     if (!e->has_response || (e->response_len == 0 && !e->is_empty))
         return;
     if (lii_json_check(e->response, e->response_len, LII_JSON_DEPTH, NULL) == 0) {
-        lii_json_key(w, "responsePayload");
-        lii_json_raw(w, e->response, e->response_len);
+        lii_json_member_raw(w, "responsePayload", e->response, e->response_len);
         return;
     }
     lii_json_key(w, "deliveryError");

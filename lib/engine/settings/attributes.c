@@ -34,8 +34,7 @@ void lii_attributes_write(lii_json_writer *w, const char *name, const lii_attrib
 {
     if (!attributes)
         return;
-    lii_json_key(w, name);
-    lii_json_raw(w, attributes->json, attributes->len);
+    lii_json_member_raw(w, name, attributes->json, attributes->len);
 }
 
 /* Tell one that was retained under the lock. */

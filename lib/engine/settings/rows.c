@@ -174,8 +174,7 @@ static void add_config(rows *r, const li_function *function, const char *qualifi
     lii_json_member_string(&w, "onFailure", config->on_failure, LI_Z);
     lii_json_member_u64(&w, "modifiedMs", config->modified_ms);
     if (config->is_tombstone) {
-        lii_json_key(&w, "removed");
-        lii_json_bool(&w, 1);
+        lii_json_member_bool(&w, "removed", 1);
         lii_json_member_string(&w, "deadLetter", config->dead_letter, LI_Z);
     }
     lii_json_close(&w, '}');
@@ -399,8 +398,7 @@ static void add_end_of_function(rows *r, li_function *function, const char *none
         row_begin(r, "function", function, NULL);
         lii_json_begin(&w, &r->text);
         lii_json_open(&w, '{');
-        lii_json_key(&w, "removed");
-        lii_json_bool(&w, 1);
+        lii_json_member_bool(&w, "removed", 1);
         lii_json_close(&w, '}');
         row_end(r);
     } else {

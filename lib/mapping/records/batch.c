@@ -488,8 +488,7 @@ static int write_item_failure(lii_json_writer *w, lii_records_report report, con
     if (report == LII_REPORT_OFFSETS) {
         lii_json_open(w, '{');
         lii_json_member_string(w, "partition", copy->record.partition.ptr, copy->record.partition.len);
-        lii_json_key(w, "offset");
-        lii_json_raw(w, name.ptr, name.len);
+        lii_json_member_raw(w, "offset", name.ptr, name.len);
         lii_json_close(w, '}');
     } else {
         lii_json_string(w, name.ptr, name.len);

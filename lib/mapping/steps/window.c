@@ -23,10 +23,8 @@ static void write_span(lii_json_writer *w, const lii_partition *partition)
 
 static void write_last(lii_json_writer *w, const lii_polled_batch *batch)
 {
-    lii_json_key(w, "isFinalInvokeForWindow");
-    lii_json_bool(w, batch->last_call != LII_LAST_NONE);
-    lii_json_key(w, "isWindowTerminatedEarly");
-    lii_json_bool(w, batch->last_call == LII_LAST_EARLY);
+    lii_json_member_bool(w, "isFinalInvokeForWindow", batch->last_call != LII_LAST_NONE);
+    lii_json_member_bool(w, "isWindowTerminatedEarly", batch->last_call == LII_LAST_EARLY);
 }
 
 void lii_window_describe(const lii_polled_batch *batch, lii_json_writer *w)

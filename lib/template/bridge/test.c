@@ -110,10 +110,8 @@ static li_status write_read_message(const char *path, const li_test_options *opt
     lii_json_member_string(&w, "Stream", "add_stream(\"NAME\").arn(), or in C li_local_stream_new", LI_Z);
     lii_json_member_string(&w, "Table", "add_table_stream(\"NAME\").arn(), or in C li_local_table_new", LI_Z);
     lii_json_close(&w, '}');
-    lii_json_key(&w, "LocalEvents");
-    lii_json_bool(&w, 1);
-    lii_json_key(&w, "NoAuthorizers");
-    lii_json_bool(&w, (options->flags & LI_TEST_NO_AUTHORIZERS) != 0);
+    lii_json_member_bool(&w, "LocalEvents", 1);
+    lii_json_member_bool(&w, "NoAuthorizers", (options->flags & LI_TEST_NO_AUTHORIZERS) != 0);
     lii_json_key(&w, "Parameters");
     lii_json_open(&w, '[');
     for (size_t i = 0; i < options->n_parameters; i++)

@@ -42,8 +42,7 @@ void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origi
     lii_json_open(&w, '{');
     lii_json_member_string(&w, "kind", t->kind->name, LI_Z);
     lii_json_member_string(&w, "function", t->function.ptr, t->function.len);
-    lii_json_key(&w, "enabled");
-    lii_json_bool(&w, is_enabled);
+    lii_json_member_bool(&w, "enabled", is_enabled);
     lii_json_member_u64(&w, "sequence", t->sequence);
     lii_json_member_u64(&w, "created_ms", t->created_ms);
     lii_json_member_u64(&w, "declared", t->declared);
@@ -55,8 +54,7 @@ void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origi
         lii_json_member_u64(&w, "slot", lii_trigger_wiring(t).slot);
     if (t->unique_key.ptr)
         write_unique_key(&w, t->unique_key);
-    lii_json_key(&w, "options");
-    lii_json_raw(&w, t->options.ptr, t->options.len);
+    lii_json_member_raw(&w, "options", t->options.ptr, t->options.len);
     lii_json_close(&w, '}');
 }
 

@@ -374,20 +374,13 @@ static void write_field(lii_json_writer *w, const lii_field *f)
     lii_json_member_string(w, "name", f->name, LI_Z);
     lii_json_member_string(w, "label", f->label, LI_Z);
     lii_json_member_string(w, "type", type_name(f->type), LI_Z);
-    lii_json_key(w, "required");
-    lii_json_bool(w, (f->flags & (LII_FIELD_REQUIRED | LII_FIELD_MUST_BE_TRUE)) != 0);
-    if (f->standard) {
-        lii_json_key(w, "default");
-        lii_json_raw(w, f->standard, LI_Z);
-    }
-    if (f->min || f->max) {
-        lii_json_key(w, "min");
-        lii_json_int(w, f->min);
-    }
-    if (f->max) {
-        lii_json_key(w, "max");
-        lii_json_int(w, f->max);
-    }
+    lii_json_member_bool(w, "required", (f->flags & (LII_FIELD_REQUIRED | LII_FIELD_MUST_BE_TRUE)) != 0);
+    if (f->standard)
+        lii_json_member_raw(w, "default", f->standard, LI_Z);
+    if (f->min || f->max)
+        lii_json_member_int(w, "min", f->min);
+    if (f->max)
+        lii_json_member_int(w, "max", f->max);
     if (f->pattern)
         lii_json_member_string(w, "pattern", f->pattern, LI_Z);
     if (f->choices)

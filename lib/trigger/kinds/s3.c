@@ -460,10 +460,8 @@ static void write_extra(lii_json_writer *w, const lii_occurrence *o, const struc
 
     if (extra == extras && value.type == LII_JSON_NONE)
         value = lii_occurrence_get(o, "s3.objectAnnotation");
-    if (value.type != LII_JSON_NONE && is_of_family(o, extra)) {
-        lii_json_key(w, extra->member);
-        lii_json_raw(w, value.ptr, value.len);
-    }
+    if (value.type != LII_JSON_NONE && is_of_family(o, extra))
+        lii_json_member_raw(w, extra->member, value.ptr, value.len);
 }
 
 static void build(const li_trigger *t, const lii_occurrence *o, lii_buf *event)
