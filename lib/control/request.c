@@ -27,7 +27,6 @@
 
 #include <lambdainvoke/lambdainvoke.h>
 
-#include "base/base64.h"
 #include "base/error.h"
 #include "base/format/failed.h"
 #include "base/outbox_view.h"
@@ -97,9 +96,7 @@ static void put_control_bytes(control_request *r, const char *name, li_slice byt
     }
     snprintf(encoded_name, sizeof encoded_name, "%s_base64", name);
     lii_json_key(&r->out, encoded_name);
-    lii_json_raw(&r->out, "\"", 1);
-    lii_base64(r->out.out, bytes.ptr, bytes.len);
-    lii_buf_add_byte(r->out.out, '"');
+    lii_json_base64(&r->out, bytes.ptr, bytes.len);
 }
 
 static void put_control_error(control_request *r, li_status status, const li_error *err)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/random.h"
 #include "base/slice.h"
 #include "base/utf8.h"
@@ -102,6 +103,13 @@ void lii_json_null(lii_json_writer *w)
 {
     separate(w);
     lii_buf_add(w->out, "null", 4);
+}
+
+void lii_json_base64(lii_json_writer *w, const char *data, size_t len)
+{
+    lii_json_raw(w, "\"", 1);
+    lii_base64(w->out, data, len);
+    lii_buf_add_byte(w->out, '"');
 }
 
 void lii_json_raw(lii_json_writer *w, const char *text, size_t len)

@@ -21,6 +21,7 @@ void lii_json_u64(lii_json_writer *w, uint64_t number);
 void lii_json_int(lii_json_writer *w, int64_t number);
 void lii_json_bool(lii_json_writer *w, int is_true);
 void lii_json_null(lii_json_writer *w);
+void lii_json_base64(lii_json_writer *w, const char *data, size_t len);     /* a string of its base64 digits */
 void lii_json_raw(lii_json_writer *w, const char *text, size_t len);        /* one valid JSON value, byte for byte */
 /* "key": value in one call, for the common kinds. */
 void lii_json_member_string(lii_json_writer *w, const char *name, const char *text, size_t len);

@@ -1,7 +1,6 @@
 /* http_event.c - the event of a request to API Gateway, in its two payload formats (TRG-87..89, 96..98). */
 #include <stdio.h>
 
-#include "base/base64.h"
 #include "base/format/caller.h"
 #include "base/hash.h"
 #include "base/percent.h"
@@ -188,10 +187,7 @@ static void write_v1_context(lii_json_writer *w, const li_trigger *t, const lii_
     lii_http_write_text(w, "resourcePath", route);
     lii_http_write_text(w, "httpMethod", h->method);
     lii_json_key(w, "extendedRequestId");
-    lii_buf_add_byte(w->out, '"');
-    lii_base64(w->out, (const char *)&o->ids[1], EXTENDED_ID_BYTES);
-    lii_buf_add_byte(w->out, '"');
-    w->needs_comma = 1;
+    lii_json_base64(w, (const char *)&o->ids[1], EXTENDED_ID_BYTES);
     write_times(w, o, "requestTime", "requestTimeEpoch");
     lii_http_write_text(w, "path", lii_slice(path->data, path->len));
     lii_json_member_string(w, "accountId", li_engine_get_account(t->engine), LI_Z);

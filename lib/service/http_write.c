@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 
-#include "base/base64.h"
 #include "base/percent.h"
 #include "base/random.h"
 #include "base/table.h"
@@ -270,10 +269,7 @@ void lii_http_write_body(lii_json_writer *w, const lii_http *h, int is_base64)
         lii_json_string(w, h->body.ptr ? h->body.ptr : "", h->body.len);
         return;
     }
-    lii_buf_add_byte(w->out, '"');
-    lii_base64(w->out, h->body.ptr, h->body.len);
-    lii_buf_add_byte(w->out, '"');
-    w->needs_comma = 1;
+    lii_json_base64(w, h->body.ptr, h->body.len);
 }
 
 void lii_http_write_text(lii_json_writer *w, const char *name, li_slice text)

@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "api/aws/sqs.h"
-#include "base/base64.h"
 #include "base/os.h"
 #include "json/document.h"
 
@@ -69,9 +68,7 @@ void lii_aws_write_attribute(lii_json_writer *w, const li_record_attribute *a)
     lii_json_open(w, '{');
     if (strncmp(a->type.ptr, "Binary", 6) == 0) {
         lii_json_key(w, "BinaryValue");
-        lii_json_raw(w, "\"", 1);
-        lii_base64(w->out, a->value.ptr, a->value.len);
-        lii_buf_add_byte(w->out, '"');
+        lii_json_base64(w, a->value.ptr, a->value.len);
     } else {
         lii_json_member_string(w, "StringValue", a->value.ptr, a->value.len);
     }

@@ -4,7 +4,6 @@
 
 #include "api/url/url.h"
 #include "base/ascii.h"
-#include "base/base64.h"
 #include "base/format/caller.h"
 #include "base/os.h"
 #include "base/time.h"
@@ -294,10 +293,7 @@ static void write_body(const lii_request *request, lii_json_writer *w)
         if (is_plain) {
             lii_json_string(w, body.ptr, body.len);
         } else {
-            lii_buf_add_byte(w->out, '"');
-            lii_base64(w->out, body.ptr, body.len);
-            lii_buf_add_byte(w->out, '"');
-            w->needs_comma = 1;
+            lii_json_base64(w, body.ptr, body.len);
         }
     }
     lii_json_member_bool(w, "isBase64Encoded", !is_plain);

@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "base/base64.h"
 #include "base/os.h"
 #include "base/random.h"
 #include "base/slice.h"
@@ -30,9 +29,7 @@ static void write_value(lii_json_writer *w, const li_record_attribute *a)
         return;
     }
     lii_json_key(w, "binaryValue");
-    lii_json_raw(w, "\"", 1);
-    lii_base64(w->out, a->value.ptr, a->value.len);
-    lii_buf_add_byte(w->out, '"');
+    lii_json_base64(w, a->value.ptr, a->value.len);
 }
 
 /* The record begins at this offset of the buffer. */

@@ -71,10 +71,7 @@ int lii_failed_origin_find(const char *tail, uint32_t tail_len, lii_failed_origi
 static void write_base64(lii_json_writer *w, const char *name, li_slice bytes)
 {
     lii_json_key(w, name);
-    lii_buf_add_byte(w->out, '"');
-    lii_base64(w->out, bytes.ptr, bytes.len);
-    lii_buf_add_byte(w->out, '"');
-    w->needs_comma = 1;
+    lii_json_base64(w, bytes.ptr, bytes.len);
 }
 
 li_status lii_failed_input_write(li_slice payload, li_slice tenant, li_slice unique_key, lii_buf *out)

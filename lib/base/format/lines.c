@@ -1,7 +1,6 @@
 /* lines.c - events and settings as JSON lines. */
 #include "base/format/lines.h"
 
-#include "base/base64.h"
 #include "base/slice.h"
 #include "base/utf8.h"
 #include "json/write.h"
@@ -25,10 +24,7 @@ static void write_bytes(lii_json_writer *w, const char *name, const char *name_6
         return;
     }
     lii_json_key(w, name_64);
-    lii_buf_add_byte(w->out, '"');
-    lii_base64(w->out, data, len);
-    lii_buf_add_byte(w->out, '"');
-    w->needs_comma = 1;
+    lii_json_base64(w, data, len);
 }
 
 static void begin(lii_json_writer *w, lii_buf *line, const char *what)
@@ -66,10 +62,7 @@ li_status lii_line_event_write(lii_buf *line, const lii_line_event *e)
     write_bytes(&w, "payload", "payloadBase64", e->payload, h->payload_len);
     if (h->tail_len) {
         lii_json_key(&w, "tailBase64");
-        lii_buf_add_byte(line, '"');
-        lii_base64(line, e->tail, h->tail_len);
-        lii_buf_add_byte(line, '"');
-        w.needs_comma = 1;
+        lii_json_base64(&w, e->tail, h->tail_len);
     }
     if (e->record.ptr) {
         lii_json_member_u64(&w, "outcome", (uint64_t)e->outcome);

@@ -99,14 +99,10 @@ static void write_attribute(lii_json_writer *w, li_slice name, li_slice type, li
     lii_json_open(w, '{');
     lii_json_member_string(w, "DataType", type.ptr, type.len);
     lii_json_key(w, is_binary ? "BinaryValue" : "StringValue");
-    if (is_binary) {
-        lii_buf_add_byte(w->out, '"');
-        lii_base64(w->out, value.ptr, value.len);
-        lii_buf_add_byte(w->out, '"');
-        w->needs_comma = 1;
-    } else {
+    if (is_binary)
+        lii_json_base64(w, value.ptr, value.len);
+    else
         lii_json_string(w, value.ptr, value.len);
-    }
     lii_json_close(w, '}');
 }
 

@@ -1,5 +1,4 @@
 /* record.c - pure: the invocation record of a finished event, and what a dead letter says of its error. */
-#include "base/base64.h"
 #include "base/utf8.h"
 #include "engine/event/event.h"
 #include "json/scan.h"
@@ -14,10 +13,7 @@ static void request_payload(lii_json_writer *w, const lii_ending *e, int is_raw)
     }
     lii_json_open(w, '{');
     lii_json_key(w, "base64");
-    lii_buf_add_byte(w->out, '"');
-    lii_base64(w->out, e->payload, e->payload_len);
-    lii_buf_add_byte(w->out, '"');
-    w->needs_comma = 1;
+    lii_json_base64(w, e->payload, e->payload_len);
     lii_json_close(w, '}');
 }
 

@@ -5,7 +5,6 @@
 
 #include <stdio.h>
 
-#include "base/base64.h"
 #include "base/format/event_log.h"
 #include "base/options.h"
 #include "json/write.h"
@@ -22,10 +21,7 @@ static void member_bytes(lii_json_writer *w, const char *name, li_slice bytes)
     if (!bytes.ptr)
         return;
     lii_json_key(w, name);
-    lii_buf_add_byte(w->out, '"');
-    lii_base64(w->out, bytes.ptr, bytes.len);
-    lii_buf_add_byte(w->out, '"');
-    w->needs_comma = 1;
+    lii_json_base64(w, bytes.ptr, bytes.len);
 }
 
 /* Takes the first header off lii_stream_content.headers. Returns 0 at the end. */

@@ -11,16 +11,6 @@ static const char *const origin_names[] = { [LII_ORIGIN_OTHER] = "other", [LII_O
                                             [LII_ORIGIN_DECLARED] = "declared", [LII_ORIGIN_NUMBERED] = "numbered",
                                             [LII_ORIGIN_INFERRED] = "numbered" };
 
-/* A key may have any bytes. It is stored beside the options, because those belong to the kind. */
-static void write_unique_key(lii_json_writer *w, li_slice key)
-{
-    lii_json_key(w, "unique_key_base64");
-    lii_buf_add_byte(w->out, '"');
-    lii_base64(w->out, key.ptr, key.len);
-    lii_buf_add_byte(w->out, '"');
-    w->needs_comma = 1;
-}
-
 enum { KEY_DIGITS_MAX = (LI_IDEMPOTENCY_KEY_MAX + 2) / 3 * 4 };
 
 /* A damaged key counts as none, so that the schedule still runs. */
@@ -52,8 +42,10 @@ void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origi
         lii_json_member_string(&w, "origin", origin_names[origin], LI_Z);
     if (t->origin >= LII_ORIGIN_NUMBERED && origin >= LII_ORIGIN_NUMBERED) /* for a process that lacks its kind */
         lii_json_member_u64(&w, "slot", lii_trigger_wiring(t).slot);
-    if (t->unique_key.ptr)
-        write_unique_key(&w, t->unique_key);
+    if (t->unique_key.ptr) { /* it may have any bytes, and is stored beside the options because those belong to the kind */
+        lii_json_key(&w, "unique_key_base64");
+        lii_json_base64(&w, t->unique_key.ptr, t->unique_key.len);
+    }
     lii_json_member_raw(&w, "options", t->options.ptr, t->options.len);
     lii_json_close(&w, '}');
 }

@@ -1,5 +1,4 @@
 /* occur.c - occurrences on their way in: JSON checked against what its kind has to say. */
-#include "base/base64.h"
 #include "base/options.h"
 #include "base/sends.h"
 #include "trigger/delivery/delivery.h"
@@ -132,10 +131,7 @@ static li_status write_member(lii_json_writer *w, const li_member *m, li_error *
     } else if (m->type == LI_MEMBER_BOOL) {
         lii_json_bool(w, m->number != 0);
     } else {
-        lii_buf_add_byte(w->out, '"');
-        lii_base64(w->out, value.ptr, value.len);
-        lii_buf_add_byte(w->out, '"');
-        w->needs_comma = 1;
+        lii_json_base64(w, value.ptr, value.len);
     }
     return LI_OK;
 }
