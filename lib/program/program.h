@@ -5,7 +5,6 @@
  *   declarations.c  has a copy of each declaration, from which it can be restored
  *   presence.c      tells the other engines of a shared store about them, and reads theirs
  *   review.c        decides what ends
- *   rows.c          collects the rows of one write
  *
  * A name is a hash that identifies one piece of wiring in all processes. A slot is the name of the one thing that two
  * programs can declare differently. The two differ only for `on` calls, of which several may share a slot. */
@@ -112,28 +111,5 @@ int lii_presence_is_needed(li_engine *engine);
 li_status lii_presence_join(lii_review *review);    /* under the settings lock; fills `others` */
 li_status lii_presence_renew(lii_program *program); /* sets is_due if an engine has come or gone */
 void lii_presence_leave(void *program);             /* it takes `reviewing` itself */
-
-/* ---- rows.c */
-
-/* Rows for one write, or those of one table. An allocation that fails is reported by the write or the read. */
-typedef struct lii_rows {
-    li_engine *engine;
-    lii_buf changes, text;
-    const li_store_change *all; /* this and n are set by either. Each key ends with a NUL */
-    size_t n;
-} lii_rows;
-
-void lii_rows_init(lii_rows *rows, li_engine *engine);
-void lii_rows_fini(lii_rows *rows);
-/* Returns the buffer to which the caller appends the row's value. table must be static. */
-lii_buf *lii_rows_add(lii_rows *rows, const char *table, li_slice key);
-void lii_rows_remove(lii_rows *rows, const char *table, li_slice key);
-/* Moves a row to ended_table, as {"ended_ms":NOW,"row":VALUE}. The caller appends VALUE and the closing brace. */
-lii_buf *lii_rows_end(lii_rows *rows, const char *table, const char *ended_table, li_slice key);
-li_status lii_rows_write(lii_rows *rows, li_error *err);
-li_status lii_rows_read(lii_rows *rows, const char *table, li_error *err);
-li_status lii_rows_get(lii_rows *rows, const char *table, li_slice key, li_error *err); /* n stays 0 if it is missing */
-lii_json_value lii_row_object(li_slice value);              /* a damaged row has no members */
-uint64_t lii_row_u64(lii_json_value row, const char *name); /* 0 if it is missing */
 
 #endif

@@ -5,6 +5,7 @@
 #include <lambdainvoke/lambdainvoke.h>
 
 #include "base/buf.h"
+#include "json/scan.h"
 
 /* The store of settings (store.h): write a change before it is seen. May block: with no lock that a handler or a step may
  * need. is_given: 0 when it is the engine's own in memory, which ends with the engine: what is in memory anyway need not go
@@ -49,6 +50,27 @@ li_status lii_function_describe(li_engine *engine, const char *name, size_t name
 int32_t lii_event_state(li_engine *engine, const li_id *id);
 /* Whether the engine has been started, and the application refreshes its settings while it runs. */
 int lii_settings_are_live(const li_engine *engine);
+
+/* Rows for one write, or those of one table (settings/row_list.c). An allocation that fails is reported by the write or the read. */
+typedef struct lii_rows {
+    li_engine *engine;
+    lii_buf changes, text;
+    const li_store_change *all; /* this and n are set by either. Each key ends with a NUL */
+    size_t n;
+} lii_rows;
+
+void lii_rows_init(lii_rows *rows, li_engine *engine);
+void lii_rows_fini(lii_rows *rows);
+/* Returns the buffer to which the caller appends the row's value. table must be static. */
+lii_buf *lii_rows_add(lii_rows *rows, const char *table, li_slice key);
+void lii_rows_remove(lii_rows *rows, const char *table, li_slice key);
+/* Moves a row to ended_table, as {"ended_ms":NOW,"row":VALUE}. The caller appends VALUE and the closing brace. */
+lii_buf *lii_rows_end(lii_rows *rows, const char *table, const char *ended_table, li_slice key);
+li_status lii_rows_write(lii_rows *rows, li_error *err);
+li_status lii_rows_read(lii_rows *rows, const char *table, li_error *err);
+li_status lii_rows_get(lii_rows *rows, const char *table, li_slice key, li_error *err); /* n stays 0 if it is missing */
+lii_json_value lii_row_object(li_slice value);              /* a damaged row has no members */
+uint64_t lii_row_u64(lii_json_value row, const char *name); /* 0 if it is missing */
 
 /* What a registry keeps in the store lives from the engine's first step or start on, though nobody asks for it: functions, queues
  * and kinds of parts are there by then. The registry takes part by a row in lib/open.c. */

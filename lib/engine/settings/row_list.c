@@ -1,5 +1,7 @@
-/* rows.c - collects rows of the store, for one write or from one table (program.h). */
-#include "program/program.h"
+/* row_list.c - collects rows of the store, for one write or from one table (engine/extend/settings.h). */
+#include "base/error.h"
+#include "base/slice.h"
+#include "engine/extend.h"
 
 void lii_rows_init(lii_rows *rows, li_engine *engine)
 {
