@@ -55,17 +55,18 @@ int lii_settings_are_live(const li_engine *engine);
 typedef struct lii_rows {
     li_engine *engine;
     lii_buf changes, text;
-    const li_store_change *all; /* this and n are set by either. Each key ends with a NUL */
+    li_store_change *all; /* this and n are set by lii_rows_finish. Each key ends with a NUL */
     size_t n;
 } lii_rows;
 
 void lii_rows_init(lii_rows *rows, li_engine *engine);
 void lii_rows_fini(lii_rows *rows);
-/* Returns the buffer to which the caller appends the row's value. table must be static. */
+/* Returns the buffer to which the caller appends the row's value. table must outlive the rows. */
 lii_buf *lii_rows_add(lii_rows *rows, const char *table, li_slice key);
 void lii_rows_remove(lii_rows *rows, const char *table, li_slice key);
 /* Moves a row to ended_table, as {"ended_ms":NOW,"row":VALUE}. The caller appends VALUE and the closing brace. */
 lii_buf *lii_rows_end(lii_rows *rows, const char *table, const char *ended_table, li_slice key);
+li_status lii_rows_finish(lii_rows *rows, li_error *err); /* once, after the last row; the next three call it */
 li_status lii_rows_write(lii_rows *rows, li_error *err);
 li_status lii_rows_read(lii_rows *rows, const char *table, li_error *err);
 li_status lii_rows_get(lii_rows *rows, const char *table, li_slice key, li_error *err); /* n stays 0 if it is missing */

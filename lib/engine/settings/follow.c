@@ -380,39 +380,22 @@ void lii_follower_end_change(li_engine *engine)
 
 /* ---- tables of the application */
 
-/* The callback of li_store_ops.each must not call the store, so the rows are copied first: each is a li_store_change,
- * its key and its value. */
-static int32_t copy_row(void *rows, li_slice key, li_slice value)
-{
-    li_store_change row = { .key = key, .value = value };
-
-    lii_buf_add(rows, &row, sizeof row);
-    lii_buf_add(rows, key.ptr, key.len);
-    return lii_buf_add(rows, value.ptr, value.len) != LI_OK;
-}
-
+/* The callback of li_store_ops.each must not call the store, so the rows are copied first. */
 static li_status report_existing(li_engine *engine, const table_watcher *w, li_error *err)
 {
     const li_engine *outer = lii_applying_engine;
-    li_store_change row;
     li_status status;
-    lii_buf rows;
-    size_t at;
+    lii_rows rows;
 
-    lii_buf_init(&rows, &engine->allocator);
-    status = lii_store_each(engine, lii_slice(w->table, LI_Z), copy_row, &rows);
-    if (status == LI_OK)
-        status = rows.status;
+    lii_rows_init(&rows, engine);
+    status = lii_rows_read(&rows, w->table, NULL);
     lii_applying_engine = engine;
-    for (at = 0; status == LI_OK && at < rows.len; at += sizeof row + row.key.len + row.value.len) {
-        memcpy(&row, rows.data + at, sizeof row);
-        row.table = lii_slice(w->table, LI_Z);
-        row.key.ptr = rows.data + at + sizeof row;
-        row.value.ptr = row.key.ptr + row.key.len;
-        status = w->changed(w->user, &row);
+    for (size_t i = 0; status == LI_OK && i < rows.n; i++) {
+        rows.all[i].table = lii_slice(w->table, LI_Z);
+        status = w->changed(w->user, &rows.all[i]);
     }
     lii_applying_engine = outer;
-    lii_buf_fini(&rows);
+    lii_rows_fini(&rows);
     if (status != LI_OK)
         return lii_error(err, status, LI_DETAIL_NONE, w->table, "cannot read the table \"%s\": %s", w->table,
                          li_strerror(status));

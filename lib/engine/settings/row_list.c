@@ -16,7 +16,7 @@ void lii_rows_fini(lii_rows *rows)
     lii_buf_fini(&rows->text);
 }
 
-/* The text may still move, so value.len holds the key's offset until finish_rows. */
+/* The text may still move, so value.len holds the key's offset until lii_rows_finish. */
 static void begin_row(lii_rows *rows, const char *table, li_slice key, int is_removal)
 {
     li_store_change change = { lii_slice(table, LI_Z), key, { NULL, rows->text.len }, is_removal, 0 };
@@ -26,7 +26,7 @@ static void begin_row(lii_rows *rows, const char *table, li_slice key, int is_re
     lii_buf_add_byte(&rows->text, '\0');
 }
 
-static li_status finish_rows(lii_rows *rows, li_error *err)
+li_status lii_rows_finish(lii_rows *rows, li_error *err)
 {
     li_store_change *all = (void *)rows->changes.data;
 
@@ -65,7 +65,7 @@ lii_buf *lii_rows_end(lii_rows *rows, const char *table, const char *ended_table
 
 li_status lii_rows_write(lii_rows *rows, li_error *err)
 {
-    li_status status = finish_rows(rows, err);
+    li_status status = lii_rows_finish(rows, err);
 
     return status == LI_OK && rows->n > 0 ? lii_store_write(rows->engine, rows->all, rows->n, err) : status;
 }
@@ -78,7 +78,7 @@ static int32_t copy_stored_row(void *rows, li_slice key, li_slice value)
 static li_status finish_reading(lii_rows *rows, const char *table, li_status status, li_error *err)
 {
     if (status == LI_OK)
-        return finish_rows(rows, err);
+        return lii_rows_finish(rows, err);
     return lii_error(err, status, LI_DETAIL_NONE, table, "cannot read the table \"%s\": %s", table,
                      li_strerror(status));
 }

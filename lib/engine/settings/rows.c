@@ -40,72 +40,46 @@ void lii_settings_unlock(li_engine *engine)
 
 /* ---- rows */
 
-typedef struct rows {
-    li_engine *engine;
-    lii_buf text;                /* keys and values, one after the other, in the order of the changes */
-    lii_buf changes;             /* of li_store_change: their lengths, until they are written */
-    li_store_change next;
-} rows;
-
-static void rows_init(rows *r, li_engine *engine)
+/* All of them or none. Frees the rows. */
+static li_status rows_write(lii_rows *r, li_error *err)
 {
-    r->engine = engine;
-    lii_buf_init(&r->text, &engine->allocator);
-    lii_buf_init(&r->changes, &engine->allocator);
-}
+    li_status status = lii_rows_finish(r, NULL);
 
-/* All of them or none. */
-static li_status rows_write(rows *r, li_error *err)
-{
-    li_store_change *changes = (li_store_change *)(void *)r->changes.data;
-    size_t n = r->changes.len / sizeof *changes, at = 0, i;
-    li_status status;
-
-    if (r->text.status != LI_OK || r->changes.status != LI_OK) {
-        status = lii_no_memory(err, "a setting to be written");
+    if (status != LI_OK) {
+        lii_no_memory(err, "a setting to be written");
     } else {
-        for (i = 0; i < n; i++) {
-            changes[i].key.ptr = r->text.data + at;
-            changes[i].value.ptr = changes[i].key.ptr + changes[i].key.len;
-            at += changes[i].key.len + changes[i].value.len;
-        }
         if (r->engine->follower && !r->engine->is_open)      /* it forgets a removed function, which another engine may be creating again */
-            changes[0].reserved = LII_ROWS_ARE_UNCHANGED;
+            r->all[0].reserved = LII_ROWS_ARE_UNCHANGED;
         pthread_mutex_unlock(&r->engine->lock);
-        status = lii_store_write(r->engine, changes, n, err);
+        status = lii_store_write(r->engine, r->all, r->n, err);
         pthread_mutex_lock(&r->engine->lock);
     }
-    lii_buf_fini(&r->text);
-    lii_buf_fini(&r->changes);
+    lii_rows_fini(r);
     return status;
 }
 
-static void row_begin(rows *r, const char *table, const li_function *function, const char *rest)
-{
-    size_t at = r->text.len;
+enum { KEY_SIZE = 256 }; /* enough for a function's name, a colon and a qualifier */
 
-    memset(&r->next, 0, sizeof r->next);
-    r->next.table = lii_slice(table, LI_Z);
-    lii_buf_add(&r->text, function->name, function->name_len);
-    if (rest) {
-        lii_buf_add_byte(&r->text, ':');
-        lii_buf_add_z(&r->text, rest);
-    }
-    r->next.key.len = r->text.len - at;
-    r->next.value.len = r->text.len;     /* where it begins, until its end is known */
+static li_slice key_of(const li_function *function, const char *rest, char key[KEY_SIZE])
+{
+    snprintf(key, KEY_SIZE, "%.*s%s%s", (int)function->name_len, function->name, rest ? ":" : "", rest ? rest : "");
+    return lii_slice(key, LI_Z);
 }
 
-static void row_end(rows *r)
+/* Adds a row, and opens its object. */
+static void row_begin(lii_json_writer *w, lii_rows *r, const char *table, const li_function *function, const char *rest)
 {
-    r->next.value.len = r->text.len - r->next.value.len;
-    lii_buf_add(&r->changes, &r->next, sizeof r->next);
+    char key[KEY_SIZE];
+
+    lii_json_begin(w, lii_rows_add(r, table, key_of(function, rest, key)));
+    lii_json_open(w, '{');
 }
 
-static void add_removal(rows *r, const char *table, const li_function *function, const char *rest)
+static void add_removal(lii_rows *r, const char *table, const li_function *function, const char *rest)
 {
-    row_begin(r, table, function, rest);
-    r->next.is_removal = 1;
-    row_end(r);
+    char key[KEY_SIZE];
+
+    lii_rows_remove(r, table, key_of(function, rest, key));
 }
 
 static void write_code(lii_json_writer *w, const lii_code *code)
@@ -122,13 +96,11 @@ static void write_code(lii_json_writer *w, const lii_code *code)
     lii_attributes_write(w, "attributes", code->attributes);
 }
 
-static void add_function(rows *r, const li_function *function, const lii_function_row *row)
+static void add_function(lii_rows *r, const li_function *function, const lii_function_row *row)
 {
     lii_json_writer w;
 
-    row_begin(r, "function", function, NULL);
-    lii_json_begin(&w, &r->text);
-    lii_json_open(&w, '{');
+    row_begin(&w, r, "function", function, NULL);
     write_code(&w, row->code);
     lii_json_member_int(&w, "reserved", row->reserved);
     lii_json_member_string(&w, "revision", row->revision, LI_Z);
@@ -139,7 +111,6 @@ static void add_function(rows *r, const li_function *function, const lii_functio
     lii_json_member_int(&w, "allowsLoop", row->allows_loop);
     lii_attributes_write(&w, "annotations", row->annotations);
     lii_json_close(&w, '}');
-    row_end(r);
 }
 
 void lii_function_row_locked(const li_function *function, lii_function_row *row)
@@ -155,13 +126,11 @@ void lii_function_row_locked(const li_function *function, lii_function_row *row)
     row->annotations = function->locked.annotations;
 }
 
-static void add_config(rows *r, const li_function *function, const char *qualifier, const lii_event_config *config)
+static void add_config(lii_rows *r, const li_function *function, const char *qualifier, const lii_event_config *config)
 {
     lii_json_writer w;
 
-    row_begin(r, "event-config", function, qualifier);
-    lii_json_begin(&w, &r->text);
-    lii_json_open(&w, '{');
+    row_begin(&w, r, "event-config", function, qualifier);
     lii_json_member_int(&w, "maxAgeS", config->max_age_s);
     lii_json_member_int(&w, "maxRetries", config->max_retries);
     if (config->backoff_ms >= 0) {
@@ -178,11 +147,10 @@ static void add_config(rows *r, const li_function *function, const char *qualifi
         lii_json_member_string(&w, "deadLetter", config->dead_letter, LI_Z);
     }
     lii_json_close(&w, '}');
-    row_end(r);
 }
 
 /* What goes with a version or an alias. Events that may wait for it end by its tombstone. */
-static void remove_qualifier(rows *r, li_function *function, const char *qualifier)
+static void remove_qualifier(lii_rows *r, li_function *function, const char *qualifier)
 {
     lii_event_config tombstone;
 
@@ -194,13 +162,13 @@ static void remove_qualifier(rows *r, li_function *function, const char *qualifi
         add_removal(r, "event-config", function, qualifier);
 }
 
-static void add_end_of_version(rows *r, li_function *function, const char *number)
+static void add_end_of_version(lii_rows *r, li_function *function, const char *number)
 {
     add_removal(r, "version", function, number);
     remove_qualifier(r, function, number);
 }
 
-static void add_end_of_alias(rows *r, li_function *function, const char *name)
+static void add_end_of_alias(lii_rows *r, li_function *function, const char *name)
 {
     add_removal(r, "alias", function, name);
     remove_qualifier(r, function, name);
@@ -208,17 +176,17 @@ static void add_end_of_alias(rows *r, li_function *function, const char *name)
 
 /* Events are accepted while it is written. A lane that comes so is in a second write, whose failure does not take the first one
  * back: the lane's events end by the rules of those that have none then, should the process die before. */
-static li_status write_end_locked(li_function *function, void (*add)(rows *r, li_function *function, const char *qualifier),
+static li_status write_end_locked(li_function *function, void (*add)(lii_rows *r, li_function *function, const char *qualifier),
                                   const char *qualifier, li_error *err)
 {
     const lii_lane *first = NULL;
     li_status status = LI_OK, now = LI_OK;
     int n;
-    rows r;
+    lii_rows r;
 
     for (n = 0; now == LI_OK && (n == 0 || first != function->locked.lanes); n++) {
         first = function->locked.lanes;
-        rows_init(&r, function->engine);
+        lii_rows_init(&r, function->engine);
         add(&r, function, qualifier);
         now = rows_write(&r, n == 0 ? err : NULL);
         status = n == 0 ? now : LI_OK;
@@ -227,7 +195,7 @@ static li_status write_end_locked(li_function *function, void (*add)(rows *r, li
 }
 
 /* The life before left tombstones of its lanes; the new one has no configs. */
-static void add_tombstone_removals(rows *r, const li_function *function)
+static void add_tombstone_removals(lii_rows *r, const li_function *function)
 {
     const lii_lane *lane;
 
@@ -238,13 +206,13 @@ static void add_tombstone_removals(rows *r, const li_function *function)
 li_status lii_settings_function_locked(li_function *function, const lii_function_row *row, li_error *err)
 {
     li_status status = LI_OK;
-    rows r;
+    lii_rows r;
 
     if (lii_function_exists_locked(function))    /* a child process may add a function for its own calls */
         status = lii_sends_check(function->engine->serial, "a function's setting", err);
     if (status != LI_OK || !function->engine->store_is_given)
         return status;
-    rows_init(&r, function->engine);
+    lii_rows_init(&r, function->engine);
     add_function(&r, function, row);
     if (!lii_function_exists_locked(function))
         add_tombstone_removals(&r, function);
@@ -256,9 +224,9 @@ li_status lii_settings_function_locked(li_function *function, const lii_function
 li_status lii_settings_store_again_locked(li_function *function, li_error *err)
 {
     lii_function_row row;
-    rows r;
+    lii_rows r;
 
-    rows_init(&r, function->engine);
+    lii_rows_init(&r, function->engine);
     lii_function_row_locked(function, &row);
     add_function(&r, function, &row);
     for (const lii_event_config *config = function->locked.configs; config; config = config->next)
@@ -272,65 +240,59 @@ li_status lii_settings_version_locked(li_function *function, const lii_code *cod
     lii_function_row row;
     lii_json_writer w;
     char text[24];
-    rows r;
+    lii_rows r;
 
     if (!function->engine->store_is_given)
         return LI_OK;
     lii_version_format(number, text);
     if (!code)
         return write_end_locked(function, add_end_of_version, text, err);
-    rows_init(&r, function->engine);
+    lii_rows_init(&r, function->engine);
     lii_function_row_locked(function, &row);
     if (number != LII_LATEST_PUBLISHED) {
         row.n_published = number;
         row.revision = latest_revision;
     }
     add_function(&r, function, &row);
-    row_begin(&r, "version", function, text);
-    lii_json_begin(&w, &r.text);
-    lii_json_open(&w, '{');
+    row_begin(&w, &r, "version", function, text);
     write_code(&w, code);
     lii_json_member_string(&w, "revision", version->locked.revision, LI_Z);
     lii_json_member_u64(&w, "modifiedMs", version->locked.modified_ms);
     lii_json_member_u64(&w, "generation", row.generation);
     lii_json_close(&w, '}');
-    row_end(&r);
     return rows_write(&r, err);
 }
 
 li_status lii_settings_alias_locked(li_function *function, const lii_alias *alias, int is_removal, li_error *err)
 {
     lii_json_writer w;
-    rows r;
+    lii_rows r;
 
     if (!function->engine->store_is_given)
         return LI_OK;
     if (is_removal)
         return write_end_locked(function, add_end_of_alias, alias->name, err);
-    rows_init(&r, function->engine);
+    lii_rows_init(&r, function->engine);
     if (!lii_code_locked(function, alias->name))
         add_removal(&r, "event-config", function, alias->name);      /* a tombstone */
-    row_begin(&r, "alias", function, alias->name);
-    lii_json_begin(&w, &r.text);
-    lii_json_open(&w, '{');
+    row_begin(&w, &r, "alias", function, alias->name);
     lii_json_member_u64(&w, "version", alias->version);
     lii_json_member_u64(&w, "additional", alias->additional);
     lii_json_member_u64(&w, "weightE15", (uint64_t)(alias->weight * 1e15 + 0.5));
     lii_json_member_string(&w, "description", alias->description, LI_Z);
     lii_json_member_string(&w, "revision", alias->revision, LI_Z);
     lii_json_close(&w, '}');
-    row_end(&r);
     return rows_write(&r, err);
 }
 
 li_status lii_settings_config_locked(li_function *function, const char *qualifier, const lii_event_config *config, li_error *err)
 {
     li_status status = lii_sends_check(function->engine->serial, "a function's setting", err);
-    rows r;
+    lii_rows r;
 
     if (status != LI_OK || !function->engine->store_is_given)
         return status;
-    rows_init(&r, function->engine);
+    lii_rows_init(&r, function->engine);
     if (config)
         add_config(&r, function, qualifier, config);
     else
@@ -341,21 +303,18 @@ li_status lii_settings_config_locked(li_function *function, const char *qualifie
 li_status lii_settings_provisioned_locked(li_function *function, const char *qualifier, uint64_t n, li_error *err)
 {
     lii_json_writer w;
-    rows r;
+    lii_rows r;
 
     if (!function->engine->store_is_given)
         return LI_OK;
-    rows_init(&r, function->engine);
+    lii_rows_init(&r, function->engine);
     if (n == 0) {
         add_removal(&r, "provisioned", function, qualifier);
     } else {
-        row_begin(&r, "provisioned", function, qualifier);
-        lii_json_begin(&w, &r.text);
-        lii_json_open(&w, '{');
+        row_begin(&w, &r, "provisioned", function, qualifier);
         lii_json_member_u64(&w, "n", n);
         lii_json_member_u64(&w, "modifiedMs", li_engine_now_ms(function->engine));
         lii_json_close(&w, '}');
-        row_end(&r);
     }
     return rows_write(&r, err);
 }
@@ -363,7 +322,7 @@ li_status lii_settings_provisioned_locked(li_function *function, const char *qua
 /* ---- a function is removed. While events of it may wait, two things stay: the mark that somebody removed it (a function that is
  * missing for any other reason is only parked), and a tombstone for each lane, which says how its events end. */
 
-static void remove_parts(rows *r, const li_function *function)
+static void remove_parts(lii_rows *r, const li_function *function)
 {
     const lii_event_config *config;
     const lii_version *version;
@@ -387,7 +346,7 @@ static void remove_parts(rows *r, const li_function *function)
     add_removal(r, "policy", function, "$LATEST");
 }
 
-static void add_end_of_function(rows *r, li_function *function, const char *none)
+static void add_end_of_function(lii_rows *r, li_function *function, const char *none)
 {
     lii_event_config tombstone;
     const lii_lane *lane;
@@ -395,12 +354,9 @@ static void add_end_of_function(rows *r, li_function *function, const char *none
 
     (void)none;
     if (function->locked.lanes) {
-        row_begin(r, "function", function, NULL);
-        lii_json_begin(&w, &r->text);
-        lii_json_open(&w, '{');
+        row_begin(&w, r, "function", function, NULL);
         lii_json_member_bool(&w, "removed", 1);
         lii_json_close(&w, '}');
-        row_end(r);
     } else {
         add_removal(r, "function", function, NULL);
     }
@@ -418,9 +374,9 @@ li_status lii_settings_remove_locked(li_function *function, li_error *err)
 /* The mark of a removal whose events are gone. */
 void lii_settings_forget_locked(li_function *function)
 {
-    rows r;
+    lii_rows r;
 
-    rows_init(&r, function->engine);
+    lii_rows_init(&r, function->engine);
     add_removal(&r, "function", function, NULL);
     remove_parts(&r, function);
     rows_write(&r, NULL);        /* what could not be written is tried again at the next open */
