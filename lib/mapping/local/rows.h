@@ -66,14 +66,4 @@ static inline li_slice lii_row_text(li_slice *row)
     return lii_row_take(row, len - 1);
 }
 
-/* A change that sets the row to value, or removes the row if value is NULL. */
-static inline li_store_change lii_row_change(const char *table, const char *key, const lii_buf *value)
-{
-    li_store_change change = { .table = lii_slice(table, LI_Z), .key = lii_slice(key, LI_Z), .is_removal = !value };
-
-    if (value)
-        change.value = lii_slice(value->data, value->len);
-    return change;
-}
-
 #endif

@@ -11,7 +11,7 @@
 #include "mapping/local/rows.h"
 #include "mapping/local/stream.h"
 
-enum { KEY_SIZE = 24, REMOVED_AT_ONCE = 4096, REMOVED_WITH_SUBMIT = 64 };
+enum { KEY_SIZE = sizeof "ssss:0123456789abcdef", REMOVED_AT_ONCE = 4096, REMOVED_WITH_SUBMIT = 64 };
 
 static const char shards_key[] = "#shards"; /* sorts before the keys of records */
 
@@ -32,11 +32,11 @@ static uint64_t parent_number(const li_local_stream *s, const char *id)
     return id ? i + 1 : 0;
 }
 
-static void write_shards(const li_local_stream *s, lii_buf *row)
+static void rows_add_shards(lii_rows *rows, const li_local_stream *s)
 {
-    const lii_shard *shard;
+    lii_buf *row = lii_rows_add(rows, s->table, LII_S(shards_key));
 
-    for (shard = s->shards; shard < s->shards + s->n_shards; shard++) {
+    for (const lii_shard *shard = s->shards; shard < s->shards + s->n_shards; shard++) {
         lii_row_add_number(row, (uint64_t)shard->high << 32 | shard->low);
         lii_row_add_number(row, parent_number(s, shard->parents[0]));
         lii_row_add_number(row, parent_number(s, shard->parents[1]));
@@ -46,19 +46,15 @@ static void write_shards(const li_local_stream *s, lii_buf *row)
 
 li_status lii_stream_store_shards(const li_local_stream *s)
 {
-    li_store_change change;
     li_status status;
-    lii_buf row;
+    lii_rows rows;
 
     if (!s->table[0])
         return LI_OK;
-    lii_buf_init(&row, s->allocator);
-    write_shards(s, &row);
-    change = lii_row_change(s->table, shards_key, &row);
-    status = row.status;
-    if (status == LI_OK)
-        status = lii_store_write(s->engine, &change, 1, NULL);
-    lii_buf_fini(&row);
+    lii_rows_init(&rows, s->engine);
+    rows_add_shards(&rows, s);
+    status = lii_rows_write(&rows, NULL);
+    lii_rows_fini(&rows);
     return status;
 }
 
@@ -74,114 +70,38 @@ void lii_stream_store_forget(li_local_stream *s, const lii_stream_record *r)
     s->trimmed.status = LI_OK;
 }
 
-/* The changes of one write. */
-struct lii_stream_rows {
-    li_engine *engine;
-    char table[sizeof((li_local_stream *)NULL)->table]; /* a submit may end after its stream has been freed */
-    lii_buf text;    /* for each change, KEY_SIZE bytes with its key, and then its value */
-    lii_buf changes; /* of li_store_change; until rows_finish they have only the length of the value */
-    li_store_done done;
-    void *user;
-};
-
-static void rows_init(lii_stream_rows *rows, li_local_stream *s)
+static void rows_add_record(lii_rows *rows, const char *table, const lii_stream_putting *put)
 {
-    rows->engine = s->engine;
-    memcpy(rows->table, s->table, sizeof rows->table);
-    lii_buf_init(&rows->text, s->allocator);
-    lii_buf_init(&rows->changes, s->allocator);
-}
-
-static void rows_fini(lii_stream_rows *rows)
-{
-    lii_buf_fini(&rows->text);
-    lii_buf_fini(&rows->changes);
-}
-
-static void rows_add_record(lii_stream_rows *rows, const lii_stream_putting *put)
-{
-    li_store_change change = { .is_removal = 0 };
-    char key[KEY_SIZE] = "";
-    size_t at;
+    char key[KEY_SIZE];
+    lii_buf *row;
 
     key_of(put->record, key);
-    lii_buf_add(&rows->text, key, sizeof key);
-    at = rows->text.len;
-    lii_row_add_number(&rows->text, put->record->shard);
-    lii_row_add_number(&rows->text, put->record->sequence);
-    lii_row_add_number(&rows->text, put->record->arrival_ms);
-    lii_row_add_text(&rows->text, put->content.key);
-    lii_row_add_text(&rows->text, put->content.data);
+    row = lii_rows_add(rows, table, lii_slice(key, LI_Z));
+    lii_row_add_number(row, put->record->shard);
+    lii_row_add_number(row, put->record->sequence);
+    lii_row_add_number(row, put->record->arrival_ms);
+    lii_row_add_text(row, put->content.key);
+    lii_row_add_text(row, put->content.data);
     if (put->content.headers.len > 0)
-        lii_row_add_text(&rows->text, put->content.headers);
-    change.value.len = rows->text.len - at;
-    lii_buf_add(&rows->changes, &change, sizeof change);
+        lii_row_add_text(row, put->content.headers);
 }
 
-/* Takes up to max keys off the stream's list of trimmed records, and returns their number. */
-static size_t rows_add_removals(lii_stream_rows *rows, li_local_stream *s, size_t max)
+/* Takes up to max keys off the stream's list of trimmed records. */
+static void rows_add_removals(lii_rows *rows, const char *table, li_local_stream *s, size_t max)
 {
-    const li_store_change removal = { .is_removal = 1 };
-    size_t n = 0;
-
-    for (; n < max && s->trimmed.len > 0; n++) {
+    for (size_t n = 0; n < max && s->trimmed.len > 0; n++) {
         s->trimmed.len -= KEY_SIZE;
-        lii_buf_add(&rows->text, s->trimmed.data + s->trimmed.len, KEY_SIZE);
-        lii_buf_add(&rows->changes, &removal, sizeof removal);
+        lii_rows_remove(rows, table, lii_slice(s->trimmed.data + s->trimmed.len, LI_Z));
     }
-    return n;
-}
-
-static void rows_add_shards(lii_stream_rows *rows, const li_local_stream *s)
-{
-    li_store_change change = { .is_removal = 0 };
-    char key[KEY_SIZE] = "";
-    size_t at;
-
-    memcpy(key, shards_key, sizeof shards_key);
-    lii_buf_add(&rows->text, key, sizeof key);
-    at = rows->text.len;
-    write_shards(s, &rows->text);
-    change.value.len = rows->text.len - at;
-    lii_buf_add(&rows->changes, &change, sizeof change);
-}
-
-static li_store_change *changes_of(const lii_stream_rows *rows)
-{
-    return (li_store_change *)(void *)rows->changes.data;
-}
-
-static size_t count_of(const lii_stream_rows *rows)
-{
-    return rows->changes.len / sizeof(li_store_change);
-}
-
-/* Points the changes into the text, which no longer moves. */
-static li_status rows_finish(lii_stream_rows *rows)
-{
-    li_store_change *changes = changes_of(rows);
-    const char *at = rows->text.data;
-
-    if (rows->text.status != LI_OK || rows->changes.status != LI_OK)
-        return LI_E_NOMEM;
-    for (size_t i = 0; i < count_of(rows); i++) {
-        changes[i].table = lii_slice(rows->table, LI_Z);
-        changes[i].key = lii_slice(at, LI_Z);
-        changes[i].value.ptr = at + KEY_SIZE;
-        at += KEY_SIZE + changes[i].value.len;
-    }
-    return LI_OK;
 }
 
 /* Opens the stream's lock meanwhile. */
-static li_status rows_write(lii_stream_rows *rows, li_local_stream *s)
+static li_status rows_write(lii_rows *rows, li_local_stream *s)
 {
-    li_status status = rows_finish(rows);
+    li_status status;
 
-    if (status != LI_OK)
-        return status;
     pthread_mutex_unlock(&s->lock);
-    status = lii_store_write(s->engine, changes_of(rows), count_of(rows), NULL);
+    status = lii_rows_write(rows, NULL);
     pthread_mutex_lock(&s->lock);
     return status;
 }
@@ -190,72 +110,81 @@ static li_status rows_write(lii_stream_rows *rows, li_local_stream *s)
  * record is gone, so its shards are written too. Only one thread does this at a time, to keep those rows in order. */
 static void remove_trimmed(li_local_stream *s)
 {
-    lii_stream_rows rows;
-    size_t n;
+    lii_rows rows;
 
     if (s->trimmed.len == 0 || s->is_removing)
         return;
     s->is_removing = 1;
-    rows_init(&rows, s);
-    n = rows_add_removals(&rows, s, REMOVED_AT_ONCE);
+    lii_rows_init(&rows, s->engine);
+    rows_add_removals(&rows, s->table, s, REMOVED_AT_ONCE);
     if (s->kind->is_topic)
         rows_add_shards(&rows, s);
-    if (rows_write(&rows, s) != LI_OK && rows.text.status == LI_OK) {
-        lii_buf_add(&s->trimmed, rows.text.data, n * KEY_SIZE);
+    if (rows_write(&rows, s) != LI_OK) {
+        for (size_t i = 0; i < rows.n && rows.all[i].is_removal; i++)
+            lii_buf_add(&s->trimmed, rows.all[i].key.ptr, KEY_SIZE);
         s->trimmed.status = LI_OK;
     }
-    rows_fini(&rows);
+    lii_rows_fini(&rows);
     s->is_removing = 0;
 }
 
 li_status lii_stream_store_record(li_local_stream *s, const lii_stream_putting *put)
 {
-    lii_stream_rows rows;
     li_status status;
+    lii_rows rows;
 
     if (!s->table[0])
         return LI_OK;
     remove_trimmed(s);
-    rows_init(&rows, s);
-    rows_add_record(&rows, put);
+    lii_rows_init(&rows, s->engine);
+    rows_add_record(&rows, s->table, put);
     status = rows_write(&rows, s);
-    rows_fini(&rows);
+    lii_rows_fini(&rows);
     return status;
 }
+
+/* A write that nobody waits for. */
+struct lii_stream_rows {
+    lii_rows rows;
+    char table[sizeof((li_local_stream *)NULL)->table]; /* a submit may end after its stream has been freed */
+    li_store_done done;
+    void *user;
+};
 
 /* remove_trimmed would wait, so some removals go with the record. If they fail, a restart trims those rows again. */
 lii_stream_rows *lii_stream_store_prepare(li_local_stream *s, const lii_stream_putting *put)
 {
-    lii_stream_rows *rows = lii_alloc(s->allocator, sizeof *rows);
+    lii_stream_rows *submit = lii_alloc(s->allocator, sizeof *submit);
 
-    if (!rows)
+    if (!submit)
         return NULL;
-    rows_init(rows, s);
-    rows_add_record(rows, put);
-    rows_add_removals(rows, s, REMOVED_WITH_SUBMIT);
-    if (rows_finish(rows) == LI_OK)
-        return rows;
-    rows_fini(rows);
-    lii_free(s->allocator, rows);
+    memcpy(submit->table, s->table, sizeof submit->table);
+    lii_rows_init(&submit->rows, s->engine);
+    rows_add_record(&submit->rows, submit->table, put);
+    rows_add_removals(&submit->rows, submit->table, s, REMOVED_WITH_SUBMIT);
+    if (lii_rows_finish(&submit->rows, NULL) == LI_OK)
+        return submit;
+    lii_rows_fini(&submit->rows);
+    lii_free(s->allocator, submit);
     return NULL;
 }
 
 /* done comes last, because the engine may be freed then. */
 static void rows_stored(void *self, li_status status)
 {
-    lii_stream_rows rows = *(lii_stream_rows *)self;
+    lii_stream_rows submit = *(lii_stream_rows *)self;
 
-    lii_store_end_submit(rows.engine, status);
-    lii_free(lii_engine_allocator(rows.engine), self);
-    rows_fini(&rows);
-    rows.done(rows.user, status);
+    lii_store_end_submit(submit.rows.engine, status);
+    lii_free(lii_engine_allocator(submit.rows.engine), self);
+    lii_rows_fini(&submit.rows);
+    submit.done(submit.user, status);
 }
 
-void lii_stream_store_submit(lii_stream_rows *rows, li_store_done done, void *user)
+void lii_stream_store_submit(lii_stream_rows *submit, li_store_done done, void *user)
 {
-    rows->done = done;
-    rows->user = user;
-    lii_store_submit(rows->engine, changes_of(rows), count_of(rows), rows_stored, rows);
+    submit->done = done;
+    submit->user = user;
+    lii_store_submit(submit->rows.engine, submit->rows.all, submit->rows.n, rows_stored, submit);
 }
 
 /* ---- reading */
