@@ -116,28 +116,23 @@ li_status lii_mapping_unstore(const li_mapping *m, li_error *err)
     lii_mappings *r = m->registry;
     li_status status = index_all(r);
     const keys *k = lii_table_get(&r->checkpoints, uuid.ptr, uuid.len);
-    size_t n_keys = k ? k->set.table.count : 0;
-    li_store_change *changes = NULL;
     const lii_table_slot *each;
-    size_t i;
-    size_t n = 0;
+    lii_rows rows;
 
+    lii_rows_init(&rows, m->engine);
+    for (size_t i = 0; k && (each = lii_table_next(&k->set.table, &i)) != NULL; i++)
+        lii_rows_remove(&rows, table, lii_piece(each->key, each->key_len));
+    lii_rows_remove(&rows, "mapping", uuid);
     if (status == LI_OK)
-        changes = lii_calloc(r->allocator, n_keys + 1, sizeof *changes);
-    if (!changes) {
-        if (status == LI_OK)
-            status = LI_E_NOMEM;
-        return lii_error(err, status, LI_DETAIL_NONE, m->info.uuid, "cannot read the checkpoints of mapping %s: %s",
-                         m->info.uuid, li_strerror(status));
-    }
-    for (i = 0; k && (each = lii_table_next(&k->set.table, &i)) != NULL; i++)
-        changes[n++] =
-            (li_store_change){ .table = LII_S(table), .key = lii_piece(each->key, each->key_len), .is_removal = 1 };
-    changes[n++] = (li_store_change){ .table = LII_S("mapping"), .key = uuid, .is_removal = 1 };
-    status = lii_store_write(m->engine, changes, n, err);
+        status = lii_rows_finish(&rows, NULL);
+    if (status == LI_OK)
+        status = lii_store_write(m->engine, rows.all, rows.n, err);
+    else
+        lii_error(err, status, LI_DETAIL_NONE, m->info.uuid, "cannot read the checkpoints of mapping %s: %s",
+                  m->info.uuid, li_strerror(status));
     if (status == LI_OK)
         keys_free(r, lii_table_remove(&r->checkpoints, uuid.ptr, uuid.len));
-    lii_free(r->allocator, changes);
+    lii_rows_fini(&rows);
     return status;
 }
 
@@ -217,10 +212,12 @@ li_slice lii_checkpoint_of(const lii_plan_record *record)
     return r->fetched->fetch.position;
 }
 
-/* Appends the value of a row to text, and returns its length. partition is NULL if the row has no tumbling window. */
-static size_t write_value(lii_buf *text, li_slice position, int is_end, const lii_partition *partition)
+/* partition is NULL if the row has no tumbling window. */
+static void add_checkpoint(lii_rows *rows, const li_mapping *m, li_slice id, li_slice position, int is_end,
+                           const lii_partition *partition)
 {
-    size_t at = text->len;
+    char key[KEY_SIZE];
+    lii_buf *text = lii_rows_add(rows, table, key_of(m, id, key));
 
     lii_buf_add_z(text, "{\"position\":\"");
     lii_base64(text, position.ptr, position.len);
@@ -230,18 +227,15 @@ static size_t write_value(lii_buf *text, li_slice position, int is_end, const li
     if (partition)
         lii_window_save(partition, text);
     lii_buf_add_byte(text, '}');
-    return text->len - at;
 }
 
 /* A mapping that was replaced must not overwrite the position of its successor. */
 li_status lii_position_put(void *host, const char *lane, size_t lane_len, const char *data, size_t len)
 {
-    li_store_change change = { .table = LII_S(table) };
     li_slice id = lii_slice(lane, lane_len);
     const li_mapping *m = host;
-    char key[KEY_SIZE];
     li_status status;
-    lii_buf text;
+    lii_rows rows;
 
     pthread_mutex_lock(&m->registry->lock);
     if (m->ops.traits || !m->locked.is_live || m->locked.is_removed)
@@ -253,57 +247,39 @@ li_status lii_position_put(void *host, const char *lane, size_t lane_len, const 
         return LI_E_TOO_LARGE;
     if (status != LI_OK)
         return status;
-    lii_buf_init(&text, m->registry->allocator);
-    change.key = key_of(m, id, key);
-    change.value.len = write_value(&text, lii_piece(data, len), 0, NULL);
-    change.value.ptr = text.data;
-    status = text.status;
+    lii_rows_init(&rows, m->engine);
+    add_checkpoint(&rows, m, id, lii_piece(data, len), 0, NULL);
+    status = lii_rows_finish(&rows, NULL);
     if (status == LI_OK)
-        status = lii_checkpoint_write(m->engine, m->info.uuid, &change, 1, NULL);
-    lii_buf_fini(&text);
+        status = lii_checkpoint_write(m->engine, m->info.uuid, rows.all, rows.n, NULL);
+    lii_rows_fini(&rows);
     return status;
 }
 
 typedef struct row {
-    lii_partition *partition; /* NULL: the row says that the mapping has begun */
+    lii_partition *partition;
     lii_plan_record *passed;
-    char key[KEY_SIZE];
 } row;
 
 /* Writes the checkpoints of all partitions together. A mapping that was replaced still saves them, for its
  * successor. Unless uuid is NULL, that mapping must exist. */
-static li_status write_rows(lii_poller *p, const char *uuid, row *rows, li_store_change *changes, size_t n)
+static li_status write_rows(lii_poller *p, const char *uuid, const row *rows, size_t n)
 {
-    size_t i;
-    size_t at = 0;
     li_status status;
-    lii_buf text;
+    lii_rows changes;
 
-    lii_buf_init(&text, p->allocator);
-    for (i = 0; i < n; i++) {
-        const lii_partition *partition = rows[i].partition;
-        li_slice id = { NULL, 0 };
-        li_slice position = { NULL, 0 };
-        int is_end = 0;
-
-        if (partition) {
-            id = partition->lane.id;
-            position = lii_checkpoint_of(rows[i].passed);
-            is_end = rows[i].passed->is_end;
-        }
-        changes[i] = (li_store_change){ .table = LII_S(table), .key = key_of(p->mapping, id, rows[i].key) };
-        changes[i].value.len = write_value(&text, position, is_end, partition);
-    }
-    status = text.status;
-    for (i = 0; status == LI_OK && i < n; i++) {
-        changes[i].value.ptr = text.data + at;
-        at += changes[i].value.len;
-    }
+    lii_rows_init(&changes, p->engine);
+    for (const row *r = rows; r < rows + n; r++)
+        add_checkpoint(&changes, p->mapping, r->partition->lane.id, lii_checkpoint_of(r->passed), r->passed->is_end,
+                       r->partition);
+    if (!p->has_begun) /* this row says that it has */
+        add_checkpoint(&changes, p->mapping, lii_piece(NULL, 0), lii_piece(NULL, 0), 0, NULL);
+    status = lii_rows_finish(&changes, NULL);
     if (status == LI_OK && lii_lease_is_needed(p))
-        status = lii_lease_save(p, changes, n);
+        status = lii_lease_save(p, changes.all, changes.n);
     else if (status == LI_OK)
-        status = lii_checkpoint_write(p->engine, uuid, changes, n, NULL);
-    lii_buf_fini(&text);
+        status = lii_checkpoint_write(p->engine, uuid, changes.all, changes.n, NULL);
+    lii_rows_fini(&changes);
     return status;
 }
 
@@ -318,9 +294,7 @@ static li_status save(lii_poller *p, const char *uuid)
 {
     size_t i;
     size_t n = 0;
-    size_t n_rows;
-    size_t most = p->plan.n_passing + 1;
-    row *rows = lii_alloc(p->allocator, most * (sizeof *rows + sizeof(li_store_change)));
+    row *rows = lii_alloc(p->allocator, (p->plan.n_passing + 1) * sizeof *rows);
     lii_plan_partition *each;
     li_status status;
 
@@ -331,10 +305,7 @@ static li_status save(lii_poller *p, const char *uuid)
             rows[n].partition = lii_partition_of(each);
             rows[n++].passed = lii_plan_passed(each);
         }
-    n_rows = n;
-    if (!p->has_begun)
-        rows[n_rows++].partition = NULL;
-    status = write_rows(p, uuid, rows, (li_store_change *)(void *)(rows + most), n_rows);
+    status = write_rows(p, uuid, rows, n);
     for (i = 0; status == LI_OK && i < n; i++) {
         lii_figures_note_position(rows[i].partition, lii_checkpoint_of(rows[i].passed));
         if (is_local_stream(&p->mapping->source))
