@@ -148,7 +148,7 @@ li_status li_mapping_settings(li_engine *engine, const char *uuid, size_t uuid_l
     return status;
 }
 
-/* ---- loading */
+/* ---- reading */
 
 /* Returns 0 if the text exists and fits. */
 static int read_text(lii_json_value row, const char *name, char *out, size_t out_size)
@@ -231,61 +231,18 @@ static li_status read_row(li_mapping *m, li_slice uuid, lii_json_value row)
     return LI_E_NOMEM;
 }
 
-static li_status take_row(lii_mappings *r, li_slice uuid, lii_json_value row)
+/* Unless *m stays NULL, the caller links it or puts it back. */
+static li_status read_mapping(lii_mappings *r, const li_store_change *stored, li_mapping **m)
 {
-    li_mapping *m = lii_mapping_take(r);
-    li_status status = LI_E_NOMEM;
+    lii_json_value row = lii_json_parse(stored->value.ptr, stored->value.len);
 
-    if (m)
-        status = read_row(m, uuid, row);
-    if (status == LI_OK) {
-        pthread_mutex_lock(&r->lock);
-        status = lii_mappings_reserve_locked(r);
-        if (status == LI_OK)
-            lii_mapping_link_locked(m);
-        pthread_mutex_unlock(&r->lock);
-    }
-    if (status != LI_OK && m)
-        lii_mapping_put_back(m);
-    return status;
+    if (row.type == LII_JSON_NONE)
+        return LI_E_JSON;
+    *m = lii_mapping_take(r);
+    return *m ? read_row(*m, stored->key, row) : LI_E_NOMEM;
 }
 
-typedef struct loading {
-    lii_mappings *registry;
-    li_status status;
-} loading;
-
-static int32_t load_row(void *user, li_slice key, li_slice value)
-{
-    loading *l = user;
-    li_status status = LI_E_JSON;
-
-    if (lii_mapping_find(l->registry, key))
-        return 0; /* loaded by an earlier attempt that ran out of memory */
-    if (lii_json_check(value.ptr, value.len, LII_JSON_DEPTH, NULL) == 0)
-        status = take_row(l->registry, key, lii_json_root(value.ptr, value.len));
-    if (status == LI_E_NOMEM)
-        l->status = status;
-    else if (status != LI_OK)
-        lii_engine_journal(l->registry->engine, LI_STEP_ENGINE, NULL, "", 0,
-                           "a stored setting is damaged and was skipped");
-    return 0;
-}
-
-li_status lii_mappings_load(lii_mappings *r)
-{
-    loading l = { r, LI_OK };
-    li_status status;
-
-    if (!lii_store_is_given(r->engine))
-        return LI_OK;
-    status = lii_store_each(r->engine, LII_S(table), load_row, &l);
-    if (status != LI_OK)
-        return status;
-    return l.status;
-}
-
-/* ---- rows that another engine has changed */
+/* ---- applying rows: all at the start, and later those that another engine has changed */
 
 /* Whether the two differ at most in being enabled. When out of memory, they count as different. */
 static int has_same_settings(const li_mapping *a, const li_mapping *b)
@@ -335,6 +292,39 @@ static li_status put_changed(lii_mappings *r, li_mapping *old, li_mapping *m, in
     return status;
 }
 
+/* A damaged row is skipped, so the only error is LI_E_NOMEM. */
+static li_status load_row(lii_mappings *r, const li_store_change *stored)
+{
+    li_mapping *m = NULL;
+    int is_linked = 0;
+    li_status status = read_mapping(r, stored, &m);
+
+    if (status == LI_OK)
+        status = put_changed(r, NULL, m, &is_linked);
+    if (m && !is_linked)
+        lii_mapping_put_back(m);
+    if (status == LI_OK || status == LI_E_NOMEM)
+        return status;
+    lii_engine_journal(r->engine, LI_STEP_ENGINE, NULL, "", 0, "a stored setting is damaged and was skipped");
+    return LI_OK;
+}
+
+li_status lii_mappings_load(lii_mappings *r)
+{
+    li_status status;
+    lii_rows rows;
+
+    if (!lii_store_is_given(r->engine))
+        return LI_OK;
+    lii_rows_init(&rows, r->engine);
+    status = lii_rows_read(&rows, table, NULL);
+    for (size_t i = 0; status == LI_OK && i < rows.n; i++)
+        if (!lii_mapping_find(r, rows.all[i].key)) /* an earlier attempt that ran out of memory may have loaded it */
+            status = load_row(r, &rows.all[i]);
+    lii_rows_fini(&rows);
+    return status;
+}
+
 li_status lii_mapping_follow(void *engine, const li_store_change *change)
 {
     li_mapping *m = NULL;
@@ -345,15 +335,10 @@ li_status lii_mapping_follow(void *engine, const li_store_change *change)
 
     if (status != LI_OK)
         return status;
-    if (!change->is_removal) {
-        if (lii_json_check(change->value.ptr, change->value.len, LII_JSON_DEPTH, NULL) != 0)
-            return LI_E_JSON;
-        m = lii_mapping_take(r);
-        if (m)
-            status = read_row(m, change->key, lii_json_root(change->value.ptr, change->value.len));
-        else
-            status = LI_E_NOMEM;
-    }
+    if (!change->is_removal)
+        status = read_mapping(r, change, &m);
+    if (status == LI_E_JSON)
+        return status;
     pthread_mutex_lock(&r->changing);
     old = lii_mapping_find(r, change->key);
     if ((old && old->is_wired) || (m && m->is_wired))
