@@ -3,41 +3,6 @@
 #include "trigger/change/change.h"
 #include "trigger/delivery/dispatch.h"
 
-static li_status link_stored_locked(lii_triggers *r, li_trigger *t)
-{
-    size_t i;
-
-    if (lii_trigger_name_locked(r, t) != LI_OK || lii_list_reserve_locked(r, 1) != LI_OK || lii_table_reserve(&r->locked.by_id, 1) != LI_OK ||
-        (t->is_enabled && lii_firing_reserve_locked(r, t) != LI_OK) || lii_source_link_locked(r, t) != LI_OK)
-        return LI_E_NOMEM;
-    lii_table_put(&r->locked.by_id, t->id, strlen(t->id), t, NULL);      /* there is room */
-    for (i = r->locked.count++; i > 0 && r->locked.list[i - 1]->sequence > t->sequence; i--)
-        r->locked.list[i] = r->locked.list[i - 1];
-    r->locked.list[i] = t;
-    t->is_listed = 1;
-    if (t->sequence > r->locked.sequence)
-        r->locked.sequence = t->sequence;
-    if (t->is_enabled)
-        lii_firing_resume_locked(r, t);
-    return LI_OK;
-}
-
-/* One that the store has kept. It may be here already, when kinds have been added. */
-static li_status take_stored(void *user, li_trigger *t)
-{
-    lii_triggers *r = user;
-    li_status status;
-    int is_here;
-
-    pthread_mutex_lock(&r->locked.lock);
-    is_here = lii_table_get(&r->locked.by_id, t->id, strlen(t->id)) != NULL;
-    status = is_here ? LI_OK : link_stored_locked(r, t);
-    pthread_mutex_unlock(&r->locked.lock);
-    if (is_here || status != LI_OK)
-        lii_trigger_release(t);
-    return status;
-}
-
 static uint64_t registry_count(void *registry)
 {
     lii_triggers *r = registry;
@@ -160,7 +125,7 @@ static li_status load_locked(lii_triggers *r)
 
     r->restorer = pthread_self();
     atomic_store_explicit(&r->is_restoring, 1, memory_order_release);
-    status = lii_triggers_load(r->engine, take_stored, r);
+    status = lii_triggers_load(r);
     atomic_store_explicit(&r->is_restoring, 0, memory_order_release);
     return status;
 }

@@ -46,9 +46,8 @@ void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origi
 uint64_t lii_trigger_row_name(const char *id, lii_json_value row);
 lii_origin lii_trigger_row_origin(lii_json_value row);               /* never a guess */
 li_status lii_trigger_unstore(const li_trigger *t, li_error *err);
-/* Call take for each stored row, in no order; it owns the trigger then, whose sequence and times are as they were.
- * LI_E_NOMEM: not all of them were made or taken. */
-li_status lii_triggers_load(li_engine *engine, li_status (*take)(void *user, li_trigger *t), void *user);
+/* Lists the stored triggers that are not listed yet, or none of them. The caller holds `loading`, and after the first load `changing`. */
+li_status lii_triggers_load(lii_triggers *r);
 /* The trigger of one row. The caller holds `changing`. */
 li_status lii_trigger_read(li_engine *engine, li_slice key, li_slice value, li_trigger **out);
 

@@ -139,13 +139,6 @@ li_status lii_trigger_unstore(const li_trigger *t, li_error *err)
     return status;
 }
 
-typedef struct loading {
-    li_engine *engine;
-    li_status (*take)(void *user, li_trigger *t);
-    void *user;
-    li_status status;            /* of the last row that could not be taken for want of memory */
-} loading;
-
 lii_origin lii_trigger_row_origin(lii_json_value row)
 {
     for (lii_origin origin = LII_ORIGIN_PENDING; origin <= LII_ORIGIN_NUMBERED; origin++)
@@ -236,31 +229,52 @@ li_status lii_trigger_read(li_engine *engine, li_slice key, li_slice value, li_t
     return status;
 }
 
-static int32_t load_row(void *user, li_slice key, li_slice value)
+/* The only error is LI_E_NOMEM. The trigger may be listed already, when kinds have been added. */
+static li_status load_row(lii_swap *swap, const li_store_change *stored)
 {
-    loading *l = user;
+    li_engine *engine = swap->registry->engine;
     li_trigger *t;
-    li_status status = read_checked(l->engine, key, value, &t);
+    li_status status = read_checked(engine, stored->key, stored->value, &t);
 
-    if (status == LI_OK)
-        status = l->take(l->user, t);
     if (status == LI_E_NOMEM)
-        l->status = status;
-    else if (status != LI_OK)
-        lii_engine_journal(l->engine, LI_STEP_TRIGGER, NULL, "", 0, "stored-trigger-unreadable");
-    return 0;
+        return status;
+    if (status != LI_OK)
+        lii_engine_journal(engine, LI_STEP_TRIGGER, NULL, "", 0, "stored-trigger-unreadable");
+    else if (lii_trigger_find(swap->registry, stored->key))
+        lii_trigger_release(t);
+    else
+        lii_swap_add(swap, t, NULL, t->is_enabled);
+    return LI_OK;
 }
 
-li_status lii_triggers_load(li_engine *engine, li_status (*take)(void *user, li_trigger *t), void *user)
+static li_status load_rows(lii_triggers *r, const lii_rows *rows)
 {
-    loading l = { .engine = engine, .take = take, .user = user };
-    li_status status;
+    lii_swap swap;
+    li_status status = lii_swap_init(&swap, r, rows->n);
 
-    if (!lii_store_is_given(engine))
-        return LI_OK;
-    status = lii_store_each(engine, LII_S(table), load_row, &l);
+    for (size_t i = 0; status == LI_OK && i < rows->n; i++)
+        status = load_row(&swap, &rows->all[i]);
     if (status == LI_OK)
-        return l.status;
-    lii_engine_journal(engine, LI_STEP_TRIGGER, NULL, "", 0, "stored-triggers-unreadable");
-    return status;               /* so that they are read again */
+        status = lii_swap_prepare(&swap);
+    if (status == LI_OK)
+        lii_swap_commit(&swap);
+    lii_swap_fini(&swap);
+    return status;
+}
+
+li_status lii_triggers_load(lii_triggers *r)
+{
+    li_status status;
+    lii_rows rows;
+
+    if (!lii_store_is_given(r->engine))
+        return LI_OK;
+    lii_rows_init(&rows, r->engine);
+    status = lii_rows_read(&rows, table, NULL);
+    if (status != LI_OK)
+        lii_engine_journal(r->engine, LI_STEP_TRIGGER, NULL, "", 0, "stored-triggers-unreadable");
+    else if (rows.n > 0)
+        status = load_rows(r, &rows);
+    lii_rows_fini(&rows);
+    return status;
 }

@@ -1,7 +1,7 @@
 /* swap.h - replaces a set of triggers with another in one step, so that each source event meets either all of the old
  * ones or all of the new ones. deploy.c does this for a template, follow.c for the changes of another engine,
- * replace.c for the notifications of a bucket, declare.c for a put, reconcile.c for declarations that end or return, and
- * trigger.c for one trigger.
+ * replace.c for the notifications of a bucket, declare.c for a put, reconcile.c for declarations that end or return,
+ * store.c for the stored triggers, and trigger.c for one trigger.
  *
  * The caller holds the registry's `changing` from lii_swap_init to lii_swap_fini. */
 #ifndef LII_TRIGGER_CHANGE_SWAP_H
