@@ -133,8 +133,8 @@ static uint64_t body_limit(const lii_request *request, const lii_route *route)
     if (route->max_body == LII_PAYLOAD_ASYNC)
         return setting(request, "limits.invoke_async_bytes");
     type = route->max_body == LII_PAYLOAD ? lii_request_header(request, "X-Amz-Invocation-Type") : lii_slice(NULL, 0);
-    return setting(request, type.len == 5 && strncasecmp(type.ptr, "Event", 5) == 0 ? "limits.async_request_bytes"
-                                                                                    : "limits.sync_request_bytes");
+    return setting(request, lii_slice_is_nocase(type, "Event") ? "limits.async_request_bytes"
+                                                               : "limits.sync_request_bytes");
 }
 
 static void refuse_large(lii_request *request, const lii_route *route, uint64_t declared, uint64_t limit)

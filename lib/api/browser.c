@@ -8,11 +8,6 @@
 
 #define CORS_ALLOW "Access-Control-Allow-"
 
-static int is_named_as(li_slice text, const char *name)
-{
-    return text.len == strlen(name) && strncasecmp(text.ptr, name, text.len) == 0;
-}
-
 static int begins_as(li_slice text, const char *start)
 {
     return text.len >= strlen(start) && strncasecmp(text.ptr, start, strlen(start)) == 0;
@@ -44,9 +39,9 @@ static int is_cross_origin(const lii_request *request, li_slice origin)
     int is_own_host = origin.len > host.len && origin.ptr[origin.len - host.len - 1] == '/' &&
                       strncasecmp(origin.ptr + origin.len - host.len, host.len > 0 ? host.ptr : "", host.len) == 0;
 
-    if (is_own_host || is_named_as(lii_request_header(request, "Sec-Fetch-Site"), "same-origin"))
+    if (is_own_host || lii_slice_is_nocase(lii_request_header(request, "Sec-Fetch-Site"), "same-origin"))
         return 0;
-    return !mode.ptr || is_named_as(mode, "cors");
+    return !mode.ptr || lii_slice_is_nocase(mode, "cors");
 }
 
 static int is_preflight(const lii_request *request)
@@ -104,8 +99,8 @@ static int is_form_or_text(const char *value)
 
     if (*rest && *rest != ';')
         return 0;
-    return is_named_as(type, "text/plain") || is_named_as(type, "multipart/form-data") ||
-           is_named_as(type, "application/x-www-form-urlencoded");
+    return lii_slice_is_nocase(type, "text/plain") || lii_slice_is_nocase(type, "multipart/form-data") ||
+           lii_slice_is_nocase(type, "application/x-www-form-urlencoded");
 }
 
 /* bytes=FIRST-LAST or bytes=FIRST- */
@@ -138,13 +133,13 @@ static int is_safelisted(li_slice name, li_slice given)
         return 0;
     if (given.len > 0)
         memcpy(value, given.ptr, given.len);
-    if (is_named_as(name, "accept"))
+    if (lii_slice_is_nocase(name, "accept"))
         return !has_unsafe_byte(value);
-    if (is_named_as(name, "accept-language") || is_named_as(name, "content-language"))
+    if (lii_slice_is_nocase(name, "accept-language") || lii_slice_is_nocase(name, "content-language"))
         return value[strspn(value, of_languages)] == '\0';
-    if (is_named_as(name, "content-type"))
+    if (lii_slice_is_nocase(name, "content-type"))
         return !has_unsafe_byte(value) && is_form_or_text(value);
-    return is_named_as(name, "range") && is_simple_range(value);
+    return lii_slice_is_nocase(name, "range") && is_simple_range(value);
 }
 
 /* Whether a header is safelisted, or is one that the browser or a proxy sets and a page cannot. */
@@ -219,13 +214,13 @@ static void note_cors_header(cors_headers *h, li_slice name, li_slice value)
 {
     name = lii_measured(name);
     value = lii_measured(value);
-    if (is_named_as(name, CORS_ALLOW "Origin"))
+    if (lii_slice_is_nocase(name, CORS_ALLOW "Origin"))
         join_value(h->origin, sizeof h->origin, value);
-    else if (is_named_as(name, CORS_ALLOW "Credentials"))
+    else if (lii_slice_is_nocase(name, CORS_ALLOW "Credentials"))
         join_value(h->credentials, sizeof h->credentials, value);
-    else if (is_named_as(name, CORS_ALLOW "Methods"))
+    else if (lii_slice_is_nocase(name, CORS_ALLOW "Methods"))
         join_value(h->methods, sizeof h->methods, value);
-    else if (is_named_as(name, CORS_ALLOW "Headers"))
+    else if (lii_slice_is_nocase(name, CORS_ALLOW "Headers"))
         join_value(h->headers, sizeof h->headers, value);
 }
 

@@ -4,15 +4,6 @@
 
 #include "api/request.h"
 
-static int is_number(li_slice text)
-{
-    size_t i = 0;
-
-    while (i < text.len && text.ptr[i] >= '0' && text.ptr[i] <= '9')
-        i++;
-    return i > 0 && i == text.len;
-}
-
 const char *lii_head_refusal(const lii_request *request, int32_t *status)
 {
     const li_api_header *h = request->given.headers;
@@ -33,7 +24,7 @@ const char *lii_head_refusal(const lii_request *request, int32_t *status)
             hosts++;
         } else if (len == 14 && strncasecmp(h->name.ptr, "Content-Length", 14) == 0) {
             lengths++;
-            if (!is_number(lii_measured(h->value)))
+            if (!lii_is_digits(lii_measured(h->value)))
                 is_good = 0;
         } else if (len == 17 && strncasecmp(h->name.ptr, "Transfer-Encoding", 17) == 0) {
             li_slice coding = lii_measured(h->value);

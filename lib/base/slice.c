@@ -2,6 +2,52 @@
 #include "base/slice.h"
 
 #include "base/ascii.h"
+#include "base/os.h"
+
+int lii_slice_equal_nocase(li_slice a, li_slice b)
+{
+    size_t i = 0;
+
+    if (a.len != b.len)
+        return 0;
+    while (i < a.len && lii_ascii_to_lower(a.ptr[i]) == lii_ascii_to_lower(b.ptr[i]))
+        i++;
+    return i == a.len;
+}
+
+int lii_slice_is_nocase(li_slice s, const char *text)
+{
+    return lii_slice_equal_nocase(s, lii_slice(text, LI_Z));
+}
+
+int lii_contains(li_slice text, const char *part)
+{
+    return text.len > 0 && lii_memmem(text.ptr, text.len, part, strlen(part)) != NULL;
+}
+
+int lii_slice_skip(li_slice *text, const char *prefix)
+{
+    size_t n = strlen(prefix);
+
+    if (text->len < n || memcmp(text->ptr, prefix, n) != 0)
+        return 0;
+    *text = lii_piece(text->ptr + n, text->len - n);
+    return 1;
+}
+
+int lii_is_digits(li_slice text)
+{
+    size_t i = 0;
+
+    while (i < text.len && lii_ascii_is_digit(text.ptr[i]))
+        i++;
+    return i > 0 && i == text.len;
+}
+
+int lii_is_fifo_name(li_slice name)
+{
+    return name.len > strlen(".fifo") && lii_ends_with(name, LII_S(".fifo"));
+}
 
 int lii_is_plain(li_slice text, size_t most)
 {

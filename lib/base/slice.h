@@ -67,6 +67,14 @@ static inline int lii_ends_with(li_slice text, li_slice suffix)
     return text.len >= suffix.len && memcmp(text.ptr + text.len - suffix.len, suffix.ptr, suffix.len) == 0;
 }
 
+/* These two ignore the case of ASCII letters. */
+int lii_slice_equal_nocase(li_slice a, li_slice b);
+int lii_slice_is_nocase(li_slice s, const char *text);
+
+int lii_contains(li_slice text, const char *part);
+int lii_slice_skip(li_slice *text, const char *prefix); /* removes a prefix, and returns whether text had it */
+int lii_is_digits(li_slice text);                       /* one or more */
+int lii_is_fifo_name(li_slice name);                    /* of a queue or topic, or its ARN or URL */
 int lii_is_plain(li_slice text, size_t most);    /* 1 to so many of a-z, A-Z, 0-9, - and _, as most names are */
 
 /* A slice of a literal. */

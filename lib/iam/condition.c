@@ -33,16 +33,6 @@ int lii_iam_arn_is_like(li_slice pattern, li_slice arn)
     return !pattern.ptr && !arn.ptr;
 }
 
-static int equals_exactly(li_slice a, li_slice b)
-{
-    return lii_slice_equal(a, b);
-}
-
-static int equals_in_any_case(li_slice a, li_slice b)
-{
-    return a.len == b.len && strncasecmp(a.ptr, b.ptr, a.len) == 0;
-}
-
 typedef struct condition_operator {
     const char *name;
     lii_iam_compare *compare;
@@ -52,17 +42,17 @@ typedef struct condition_operator {
 static const condition_operator *find_condition_operator(const char *name)
 {
     static const condition_operator operators[] = {
-        { "StringEquals", equals_exactly, 0 },
-        { "StringNotEquals", equals_exactly, 1 },
-        { "StringEqualsIgnoreCase", equals_in_any_case, 0 },
-        { "StringNotEqualsIgnoreCase", equals_in_any_case, 1 },
+        { "StringEquals", lii_slice_equal, 0 },
+        { "StringNotEquals", lii_slice_equal, 1 },
+        { "StringEqualsIgnoreCase", lii_slice_equal_nocase, 0 },
+        { "StringNotEqualsIgnoreCase", lii_slice_equal_nocase, 1 },
         { "StringLike", lii_glob_is, 0 },
         { "StringNotLike", lii_glob_is, 1 },
         { "ArnEquals", lii_iam_arn_is_like, 0 },
         { "ArnNotEquals", lii_iam_arn_is_like, 1 },
         { "ArnLike", lii_iam_arn_is_like, 0 },
         { "ArnNotLike", lii_iam_arn_is_like, 1 },
-        { "Bool", equals_in_any_case, 0 },
+        { "Bool", lii_slice_equal_nocase, 0 },
     };
     size_t i;
 
@@ -80,7 +70,7 @@ static li_slice find_condition_key(const lii_iam_request *request, lii_json_valu
     size_t len = lii_json_text(name, text, sizeof text);
 
     for (key = request->keys; key && key->name && len < sizeof text; key++)
-        if (equals_in_any_case(lii_piece(text, len), lii_slice(key->name, LI_Z)))
+        if (lii_slice_equal_nocase(lii_piece(text, len), lii_slice(key->name, LI_Z)))
             return key->value;
     return lii_piece(NULL, 0);
 }
@@ -110,7 +100,7 @@ static lii_iam_match match_condition(lii_json_value operator_name, li_slice actu
         return LII_IAM_MAYBE;
     name[len] = '\0';
     if (strcmp(name, "Null") == 0)
-        return lii_iam_match_any(values, lii_slice(actual.ptr ? "false" : "true", LI_Z), equals_in_any_case, NULL);
+        return lii_iam_match_any(values, lii_slice(actual.ptr ? "false" : "true", LI_Z), lii_slice_equal_nocase, NULL);
     is_optional = len > strlen(suffix) && strcmp(name + len - strlen(suffix), suffix) == 0;
     if (is_optional)
         name[len - strlen(suffix)] = '\0';

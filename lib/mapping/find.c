@@ -123,7 +123,7 @@ static li_status make_queue(const li_mapping *m, const char *name, li_local_queu
     li_status status;
 
     options.name = lii_slice(name, LI_Z);
-    options.is_fifo = (uint32_t)lii_local_is_fifo_name(options.name);
+    options.is_fifo = (uint32_t)lii_is_fifo_name(options.name);
     options.visibility_timeout_ms = visibility_ms(m);
     status = li_local_queue_new(m->engine, &options, queue, err);
     if (status == LI_OK)
@@ -163,7 +163,7 @@ static li_status create_missing(li_mapping *m, int is_new, li_local_stream **str
     if (name)
         return make_stream(m, name, &lii_kind_topic, stream, err);
     name = own(m, "sqs", "");
-    if (name && (is_new || lii_local_is_fifo_name(lii_slice(name, LI_Z))))
+    if (name && (is_new || lii_is_fifo_name(lii_slice(name, LI_Z))))
         return make_queue(m, name, queue, err);
     return not_found(m, err);
 }

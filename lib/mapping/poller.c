@@ -12,7 +12,7 @@ enum { AGAIN_MS = 1000, ACTIONS_MOST = 1000 };
 
 static int may_be_local_queue(const li_mapping *m)
 {
-    return !m->options.has_traits || lii_local_is_fifo_name(lii_slice(m->info.source_arn, LI_Z));
+    return !m->options.has_traits || lii_is_fifo_name(lii_slice(m->info.source_arn, LI_Z));
 }
 
 enum { WOKEN = 1, WOKEN_FIRST = 2 }; /* li_mapping.locked.woken */

@@ -44,7 +44,7 @@ lii_json_value lii_mapping_property(const li_mapping *m, const char *name)
 /* Functions, event buses and FIFO queues do not take the failure records of batches (ESM-200). */
 static int is_destination(li_slice target)
 {
-    int is_fifo = target.len > 5 && memcmp(target.ptr + target.len - 5, ".fifo", 5) == 0;
+    int is_fifo = lii_is_fifo_name(target);
 
     if (target.len > LII_ON_FAILURE_MOST || memchr(target.ptr, '\0', target.len))
         return 0;

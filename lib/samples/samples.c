@@ -149,16 +149,6 @@ static const li_sample_parameter *find_parameter(const lii_sample_row *row, li_s
     return NULL;
 }
 
-static int is_all_digits(li_slice text)
-{
-    size_t i;
-
-    for (i = 0; i < text.len; i++)
-        if (text.ptr[i] < '0' || text.ptr[i] > '9')
-            return 0;
-    return text.len > 0;
-}
-
 static size_t read_count(li_slice text)
 {
     size_t n = 0, i;
@@ -180,9 +170,9 @@ static li_status check_value(const lii_sample_row *row, li_slice name, li_slice 
 
     if (!p)
         return no_parameter(row, name, err);
-    if (p->type == LI_SAMPLE_ACCOUNT && !(value.len == 12 && is_all_digits(value)))
+    if (p->type == LI_SAMPLE_ACCOUNT && !(value.len == 12 && lii_is_digits(value)))
         wanted = "12 digits";
-    if (p->type == LI_SAMPLE_COUNT && !(is_all_digits(value) && read_count(value) >= 1 && read_count(value) <= COUNT_MAX))
+    if (p->type == LI_SAMPLE_COUNT && !(lii_is_digits(value) && read_count(value) >= 1 && read_count(value) <= COUNT_MAX))
         wanted = "a number from 1 to 10000";
     if (p->type == LI_SAMPLE_OBJECT && !is_object(value))
         wanted = "a JSON object, as {\"foo\":\"bar\"}";
@@ -249,7 +239,7 @@ static li_slice plus(li_slice digits, size_t number, char *room, size_t size)
 {
     size_t i = digits.len;
 
-    if (!is_all_digits(digits) || digits.len >= size)
+    if (!lii_is_digits(digits) || digits.len >= size)
         return digits;
     memcpy(room, digits.ptr, digits.len);
     while (i-- > 0 && number > 0) {

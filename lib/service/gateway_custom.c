@@ -301,7 +301,7 @@ static int is_binary_response(const li_trigger *t, const li_trigger_answer *back
     size_t i;
 
     for (i = 0; i < backend->n_headers; i++)
-        if (lii_same_text(backend->headers[i].name, "content-type"))
+        if (lii_slice_is_nocase(backend->headers[i].name, "content-type"))
             return lii_is_binary(t, backend->headers[i].value);
     return 0;
 }

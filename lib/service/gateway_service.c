@@ -421,7 +421,7 @@ static void responded(void *user, const li_trigger_answer *backend)
         c.response->status = backend->status;
         c.response->verdict = backend->status == 501 ? "unsupported" : "ok";
         for (i = 0; i < backend->n_headers; i++)
-            if (lii_same_text(backend->headers[i].name, "content-type"))
+            if (lii_slice_is_nocase(backend->headers[i].name, "content-type"))
                 lii_http_set_header(c.response, LII_S("content-type"), backend->headers[i].value);
         lii_reaction_body(c.response, backend->body, backend->body_len);
         lii_gateway_parameters_response(c.route, c.request, c.response);

@@ -84,16 +84,6 @@ li_status lii_gateway_check_pattern(const li_trigger *t, const char *option, li_
     return LI_OK;
 }
 
-static int skip(li_slice *text, const char *prefix)
-{
-    size_t n = strlen(prefix);
-
-    if (text->len < n || memcmp(text->ptr, prefix, n) != 0)
-        return 0;
-    *text = lii_piece(text->ptr + n, text->len - n);
-    return 1;
-}
-
 /* A value inside a JSON text, by a path such as a.b[0]. */
 static int add_at_path(li_slice json, li_slice path, lii_buf *out)
 {
@@ -115,18 +105,14 @@ static int add_at_path(li_slice json, li_slice path, lii_buf *out)
 
 int lii_gateway_is_same_name(li_slice a, li_slice b, int is_header)
 {
-    if (a.len != b.len)
-        return 0;
-    if (is_header)
-        return strncasecmp(a.ptr, b.ptr, a.len) == 0;
-    return strncmp(a.ptr, b.ptr, a.len) == 0;
+    return is_header ? lii_slice_equal_nocase(a, b) : lii_slice_equal(a, b);
 }
 
 static int add_body(li_slice body, li_slice rest, lii_buf *out)
 {
     if (rest.len == 0)
         return lii_buf_add(out, body.ptr, body.len) == LI_OK;
-    return (skip(&rest, ".") || rest.ptr[0] == '[') && add_at_path(body, rest, out);
+    return (lii_slice_skip(&rest, ".") || rest.ptr[0] == '[') && add_at_path(body, rest, out);
 }
 
 /* A name that occurs several times gives its last value, or all of them with commas between. */
@@ -182,30 +168,30 @@ static int add_written(const lii_gateway_scope *s,
 static int add_of_request(const lii_gateway_scope *s, li_slice name, lii_buf *out)
 {
     const lii_http *h = s->request->state;
-    int is_joined = skip(&name, "multivalue") || lii_gateway_is_http(s->route);
+    int is_joined = lii_slice_skip(&name, "multivalue") || lii_gateway_is_http(s->route);
 
-    if (skip(&name, "header."))
+    if (lii_slice_skip(&name, "header."))
         return add_named(h->headers, h->n_headers, name, 1, is_joined, out);
-    if (skip(&name, "querystring."))
+    if (lii_slice_skip(&name, "querystring."))
         return add_query(h, name, is_joined, out);
-    if (skip(&name, "path."))
+    if (lii_slice_skip(&name, "path."))
         return add_written(s, lii_http_path_parameters, name, out);
     if (lii_slice_is(name, "path"))
         return lii_buf_add(out, h->path.ptr, h->path.len) == LI_OK;
-    return skip(&name, "body") && add_body(h->body, name, out);
+    return lii_slice_skip(&name, "body") && add_body(h->body, name, out);
 }
 
 static int add_of_response(const li_trigger_answer *response, li_slice name, lii_buf *out)
 {
     size_t i;
 
-    if (skip(&name, "body"))
+    if (lii_slice_skip(&name, "body"))
         return add_body(lii_slice(response->body, response->body_len), name, out);
-    skip(&name, "multivalue");
-    if (!skip(&name, "header."))
+    lii_slice_skip(&name, "multivalue");
+    if (!lii_slice_skip(&name, "header."))
         return 0;
     for (i = 0; i < response->n_headers; i++)
-        if (lii_same_text(name, response->headers[i].name.ptr))
+        if (lii_slice_is_nocase(name, response->headers[i].name.ptr))
             return lii_buf_add(out, response->headers[i].value.ptr, response->headers[i].value.len) == LI_OK;
     return 0;
 }
@@ -214,19 +200,19 @@ int lii_gateway_value(const lii_gateway_scope *s, li_slice name, lii_buf *out)
 {
     if (name.len >= 2 && name.ptr[0] == '\'' && name.ptr[name.len - 1] == '\'')
         return lii_buf_add(out, name.ptr + 1, name.len - 2) == LI_OK;
-    skip(&name, "$");
-    if (skip(&name, "stageVariables."))
+    lii_slice_skip(&name, "$");
+    if (lii_slice_skip(&name, "stageVariables."))
         return lii_gateway_text(lii_json_get(lii_option_json(s->route, "stageVariables"), name.ptr, name.len), out);
-    if (skip(&name, "context.error."))
+    if (lii_slice_skip(&name, "context.error."))
         return add_at_path(s->error, name, out);
     if (lii_slice_is(name, "context.routeKey"))
         return lii_gateway_text(lii_option_json(s->route, "routeKey"), out);
-    if (skip(&name, "context."))
+    if (lii_slice_skip(&name, "context."))
         return add_written(s, lii_http_context, name, out);
-    if (skip(&name, "integration.response.") || skip(&name, "response."))
+    if (lii_slice_skip(&name, "integration.response.") || lii_slice_skip(&name, "response."))
         return s->response && add_of_response(s->response, name, out);
-    if (!skip(&name, "method.request.") && !skip(&name, "route.request."))
-        skip(&name, "request.");
+    if (!lii_slice_skip(&name, "method.request.") && !lii_slice_skip(&name, "route.request."))
+        lii_slice_skip(&name, "request.");
     return add_of_request(s, name, out);
 }
 
@@ -259,7 +245,7 @@ void lii_gateway_map_headers(const lii_gateway_scope *s, lii_json_value paramete
         li_slice name = lii_piece(key.ptr + 1, key.len - 2);
 
         value.len = 0;
-        if ((skip(&name, "method.response.header.") || skip(&name, "gatewayresponse.header.")) &&
+        if ((lii_slice_skip(&name, "method.response.header.") || lii_slice_skip(&name, "gatewayresponse.header.")) &&
             lii_gateway_value_of(s, expression, &value))
             lii_http_set_header(a, name, lii_buf_slice(&value));
     }
@@ -274,7 +260,7 @@ static int is_variable(li_slice name)
     size_t i;
 
     for (i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
-        if (skip(&name, prefixes[i]))
+        if (lii_slice_skip(&name, prefixes[i]))
             return 1;
     return 0;
 }

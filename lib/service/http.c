@@ -7,18 +7,13 @@
 #include "base/base64.h"
 #include "base/options.h"
 
-int lii_same_text(li_slice a, const char *b)
-{
-    return a.len == strlen(b) && strncasecmp(a.ptr, b, a.len) == 0;
-}
-
 li_slice lii_http_header(const lii_http *h, const char *name)
 {
     li_slice none = { NULL, 0 };
     size_t i;
 
     for (i = 0; i < h->n_headers; i++)
-        if (lii_same_text(h->headers[i].name, name))
+        if (lii_slice_is_nocase(h->headers[i].name, name))
             return h->headers[i].value;
     return none;
 }

@@ -54,7 +54,6 @@ li_status lii_http_read(lii_occurrence *o, li_error *err);
 li_status lii_http_keep(lii_occurrence *o, const li_http_occurrence *given, li_error *err);   /* copies a request into o->state */
 void lii_http_forget(lii_occurrence *o);
 li_slice lii_http_header(const lii_http *h, const char *name);          /* the first; empty: not there */
-int lii_same_text(li_slice a, const char *b);                           /* letters of either case */
 
 /* ---- http_route.c: pure */
 /* 1: the route's pattern ("/a/{id}/{proxy+}") takes the path; rank is larger the more special it is. */

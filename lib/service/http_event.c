@@ -358,7 +358,7 @@ static void write_cookies(lii_json_writer *w, const lii_http *h)
     for (i = 0; i < h->n_headers; i++) {
         const char *p = h->headers[i].value.ptr, *end = p + h->headers[i].value.len;
 
-        if (!lii_same_text(h->headers[i].name, "cookie"))
+        if (!lii_slice_is_nocase(h->headers[i].name, "cookie"))
             continue;
         while (p < end) {
             const char *semicolon = memchr(p, ';', (size_t)(end - p)), *stop = semicolon ? semicolon : end;

@@ -12,7 +12,7 @@ enum { NAME_MAX_LEN = 256, FEW_PARAMETERS = 64 };
 static int is_one_of(li_slice name, const char *const *names)
 {
     for (; *names; names++)
-        if (lii_same_text(name, *names))
+        if (lii_slice_is_nocase(name, *names))
             return 1;
     return 0;
 }
@@ -58,21 +58,7 @@ void lii_http_list_headers(const lii_occurrence *o, const char *const *dropped, 
 
 static int same_name(li_slice a, li_slice b, int is_header)
 {
-    size_t i;
-
-    if (a.len != b.len)
-        return 0;
-    if (!is_header)
-        return a.len == 0 || memcmp(a.ptr, b.ptr, a.len) == 0;
-    for (i = 0; i < a.len; i++) {
-        char x = a.ptr[i], y = b.ptr[i];
-
-        x = (char)(x >= 'A' && x <= 'Z' ? x + 32 : x);
-        y = (char)(y >= 'A' && y <= 'Z' ? y + 32 : y);
-        if (x != y)
-            return 0;
-    }
-    return 1;
+    return is_header ? lii_slice_equal_nocase(a, b) : lii_slice_equal(a, b);
 }
 
 static void write_name(lii_json_writer *w, li_slice name, int names, int is_header)
@@ -80,9 +66,9 @@ static void write_name(lii_json_writer *w, li_slice name, int names, int is_head
     char text[NAME_MAX_LEN];
     size_t i;
 
-    if (is_header && names == LII_NAMES_KEPT && lii_same_text(name, "authorization"))
+    if (is_header && names == LII_NAMES_KEPT && lii_slice_is_nocase(name, "authorization"))
         name = LII_S("Authorization");
-    else if (is_header && names == LII_NAMES_KEPT && lii_same_text(name, "user-agent"))
+    else if (is_header && names == LII_NAMES_KEPT && lii_slice_is_nocase(name, "user-agent"))
         name = LII_S("User-Agent");
     if (!is_header || names == LII_NAMES_KEPT || name.len > sizeof text) {
         lii_json_key_text(w, name.ptr, name.len);
@@ -212,7 +198,7 @@ static int begins(li_slice text, const char *with)
 {
     size_t n = strlen(with);
 
-    return text.len >= n && lii_same_text(lii_slice(text.ptr, n), with);
+    return text.len >= n && lii_slice_is_nocase(lii_slice(text.ptr, n), with);
 }
 
 /* Before any ; and blanks. */
@@ -230,10 +216,10 @@ li_slice lii_http_media_type(const lii_http *h)
 
 int lii_http_is_text(li_slice type, int with_suffixes)
 {
-    return begins(type, "text/") || lii_same_text(type, "application/json") || lii_same_text(type, "application/javascript") ||
-           lii_same_text(type, "application/xml") ||
-           (with_suffixes && type.len > 5 && lii_same_text(lii_slice(type.ptr + type.len - 5, 5), "+json")) ||
-           (with_suffixes && type.len > 4 && lii_same_text(lii_slice(type.ptr + type.len - 4, 4), "+xml"));
+    return begins(type, "text/") || lii_slice_is_nocase(type, "application/json") || lii_slice_is_nocase(type, "application/javascript") ||
+           lii_slice_is_nocase(type, "application/xml") ||
+           (with_suffixes && type.len > 5 && lii_slice_is_nocase(lii_slice(type.ptr + type.len - 5, 5), "+json")) ||
+           (with_suffixes && type.len > 4 && lii_slice_is_nocase(lii_slice(type.ptr + type.len - 4, 4), "+xml"));
 }
 
 /* A star stands for every subtype of a type, or in both places for everything; anywhere else it is only a star (TRG-93). */

@@ -142,15 +142,15 @@ static int call(sql *s, li_slice name, value *v)
     number[n] = '\0';
     if (!sign(s, ")"))
         return fail(s, "a number, or the closing bracket");
-    if (name.len == 5 && strncasecmp(name.ptr, "topic", 5) == 0) {
+    if (lii_slice_is_nocase(name, "topic")) {
         if (s->o)
             topic_part(s, atol(number), v);
-    } else if (name.len == 9 && strncasecmp(name.ptr, "timestamp", 9) == 0) {
+    } else if (lii_slice_is_nocase(name, "timestamp")) {
         v->type = NUMBER;
         v->number = s->o ? (double)s->o->time_ms : 0;
         snprintf(v->room, sizeof v->room, "%llu", s->o ? (unsigned long long)s->o->time_ms : 0ULL);
         v->raw = lii_slice(v->room, LI_Z);
-    } else if (name.len == 8 && strncasecmp(name.ptr, "clientid", 8) == 0) {
+    } else if (lii_slice_is_nocase(name, "clientid")) {
         if (s->o)
             from_json(lii_occurrence_get(s->o, "clientId"), v);
     } else {

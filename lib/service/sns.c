@@ -29,11 +29,11 @@ static void redrive(li_trigger *t, const lii_occurrence *o, li_slice event);
 
 static li_status check_endpoint(const li_trigger *t, li_error *err)
 {
-    int is_fifo = lii_is_fifo_arn(lii_option_text(t, "topic"));
+    int is_fifo = lii_is_fifo_name(lii_option_text(t, "topic"));
 
     if (is_fifo && !lii_has_target(t))
         return lii_option_wrong("topic", err, "a function cannot subscribe to a FIFO topic; use a FIFO queue between them");
-    if (!is_fifo && lii_is_fifo_arn(lii_option_text(t, "targetArn")))
+    if (!is_fifo && lii_is_fifo_name(lii_option_text(t, "targetArn")))
         return lii_option_wrong("targetArn", err, "a FIFO queue can only subscribe to a FIFO topic");
     if (!lii_has_target(t) && lii_option_number(t, "rawMessageDelivery"))
         return lii_option_wrong("rawMessageDelivery", err, "it can only be set when targetArn is a queue");
@@ -183,7 +183,7 @@ static li_status begin(li_engine *engine, lii_json_value object, li_trigger_answ
     if (status != LI_OK)
         return status;
     len = lii_json_text(lii_json_get(object, "topic", LI_Z), topic, sizeof topic);
-    return (len <= sizeof topic && lii_is_fifo_arn(lii_piece(topic, len)) ? run_fifo : lii_fan_out)(o, done, user, n_matched, err);
+    return (len <= sizeof topic && lii_is_fifo_name(lii_piece(topic, len)) ? run_fifo : lii_fan_out)(o, done, user, n_matched, err);
 }
 
 /* A member by its own name, or by that in a notification. */
@@ -245,7 +245,7 @@ static li_status read(lii_occurrence *o, li_error *err)
     m->trace = lii_arena_text(&arena, lii_occurrence_get(o, "traceHeader"));
     m->fifo.group = lii_arena_text(&arena, lii_occurrence_get(o, "messageGroupId"));
     m->fifo.deduplication_id = lii_arena_text(&arena, lii_occurrence_get(o, "messageDeduplicationId"));
-    m->is_fifo = lii_is_fifo_arn(m->topic);
+    m->is_fifo = lii_is_fifo_name(m->topic);
     while (status == LI_OK && lii_json_next(get(o, "messageAttributes", "MessageAttributes"), &at, &key, &value))
         status = read_attribute(m, &arena, key, value, err);
     if (status == LI_OK && lii_json_text_is(structure, "json", LI_Z))
@@ -434,7 +434,7 @@ static li_status send_to(li_trigger *t, const char *option, const lii_occurrence
 
     lii_buf_init(&bytes, lii_engine_allocator(t->engine));
     record.trace = m->trace.len > 0 ? m->trace : lii_engine_trace(t->engine);
-    if (m->is_fifo == lii_is_fifo_arn(record.target)) {
+    if (m->is_fifo == lii_is_fifo_name(record.target)) {
         record.group = m->fifo.group;
         record.deduplication_id = m->fifo.deduplication_id;
     }
@@ -469,7 +469,7 @@ static int explores_duplicate(li_trigger *t)
     if (li_local_queue_find(t->engine, arn.resource.ptr, arn.resource.len, &queue) != LI_OK || !lii_local_queue_has_listener(queue))
         return 0;
     snprintf(name, sizeof name, "%.*s", (int)arn.resource.len, arn.resource.ptr);
-    return !lii_is_fifo_arn(target) && lii_explore_delivery(t->engine, name, "a notification", LII_EXPLORE_TOPIC_DUPLICATE | LII_EXPLORE_EXTRA);
+    return !lii_is_fifo_name(target) && lii_explore_delivery(t->engine, name, "a notification", LII_EXPLORE_TOPIC_DUPLICATE | LII_EXPLORE_EXTRA);
 }
 
 static li_status direct(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *out, lii_direct_done done, void *user)

@@ -228,7 +228,7 @@ li_status li_local_topic_options_init(li_local_topic_options *options, size_t si
 
 static li_status check(const li_local_topic_options *o, li_error *err)
 {
-    int is_fifo = lii_is_fifo_arn(o->name);
+    int is_fifo = lii_is_fifo_name(o->name);
     li_slice stem = o->name;
 
     if (is_fifo)
@@ -373,7 +373,7 @@ li_status li_local_topic_get(li_engine *engine, const char *name, size_t name_le
     if (!each)
         return LI_OK;
     o.name = name_of(arn);
-    o.is_content_based = (uint32_t)lii_is_fifo_arn(arn);
+    o.is_content_based = (uint32_t)lii_is_fifo_name(arn);
     pthread_mutex_lock(&all->lock);
     t = lii_table_get(&all->by_arn, arn.ptr, arn.len);
     if (t) {

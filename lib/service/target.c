@@ -27,7 +27,7 @@ li_status lii_service_target_prepare(const li_trigger *t, lii_service_target *ta
     target->phase.first_ms = FIRST_MS;
     target->phase.last_ms = LAST_MS;
     target->max_age_ms = (uint64_t)lii_option_number(t, "maxAge") * 1000;
-    if (arn.len > 0 && (!is_of_service(arn, "sqs") || lii_is_fifo_arn(arn)))
+    if (arn.len > 0 && (!is_of_service(arn, "sqs") || lii_is_fifo_name(arn)))
         return lii_option_wrong("deadLetterArn", err, "it must be a standard SQS queue");
     return lii_target_check(t, "sqs sns events kinesis states logs", err);
 }

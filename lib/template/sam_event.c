@@ -139,7 +139,7 @@ static void make_topic(li_template *t, const lii_sam_event *e)
     const char *topic = lii_tree_text(e->p, "Topic");
     const char *batch_size = lii_tree_text(by, "BatchSize");
     lii_target feed = { 0 };
-    int is_fifo = topic && strlen(topic) > 5 && strcmp(topic + strlen(topic) - 5, ".fifo") == 0;
+    int is_fifo = lii_is_fifo_name(lii_slice(topic, LI_Z));
 
     if (!by || by->kind == LII_NULL || (by->kind == LII_BOOL && !lii_tree_is_true(by))) {
         lii_subscription(t, e->function, e->at,

@@ -10,7 +10,7 @@ static li_status add_dead_letter_queue(li_engine *engine, li_slice name, li_loca
     if (li_local_queue_find(engine, name.ptr, name.len, &queue) == LI_OK)
         return LI_OK;
     options.name = name;
-    options.is_fifo = (uint32_t)lii_local_is_fifo_name(name);
+    options.is_fifo = (uint32_t)lii_is_fifo_name(name);
     return li_local_queue_new(engine, &options, created, err);
 }
 
@@ -40,7 +40,7 @@ li_status li_local_queue_add_with(li_engine *engine, const li_local_queue_option
     if (has_dead_letters != has_limit)
         return lii_blame(err, LI_E_INVALID, LI_DETAIL_NONE, options.name,
                          "the queue %.*s must have both a dead-letter queue and a limit of receives, or neither");
-    if (lii_local_is_fifo_name(options.name))
+    if (lii_is_fifo_name(options.name))
         options.is_fifo = 1;
     if (has_dead_letters)
         status = add_dead_letter_queue(engine, dead_letters, &created, err);

@@ -34,7 +34,7 @@ static li_local_queue_options default_options(const lii_request *request)
     li_local_queue_options options = LI_LOCAL_QUEUE_OPTIONS_INIT;
 
     options.name = request->parts[0];
-    options.is_fifo = options.name.len > 5 && memcmp(options.name.ptr + options.name.len - 5, ".fifo", 5) == 0;
+    options.is_fifo = lii_is_fifo_name(options.name) != 0;
     return options;
 }
 

@@ -4,11 +4,6 @@
 #include "base/os.h"
 #include "json/document.h"
 
-static int has_text(li_slice text, const char *part)
-{
-    return text.len > 0 && lii_memmem(text.ptr, text.len, part, strlen(part)) != NULL;
-}
-
 static void rename_member(cJSON *object, const char *old_name, const char *new_name)
 {
     cJSON *member = cJSON_DetachItemFromObjectCaseSensitive(object, old_name);
@@ -33,7 +28,7 @@ li_status lii_proxy_correct_event(li_slice event, char **corrected)
     li_status status;
 
     *corrected = NULL;
-    if (!has_text(event, "\"SigningCertURL\"") || has_text(event, "\\u0000")) /* cJSON ends a string at a NUL */
+    if (!lii_contains(event, "\"SigningCertURL\"") || lii_contains(event, "\\u0000")) /* cJSON ends a string at a NUL */
         return LI_OK;
     if (lii_doc_parse(event.ptr, event.len, &document) == LI_E_NOMEM)
         return LI_E_NOMEM;

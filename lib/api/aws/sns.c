@@ -49,11 +49,6 @@ li_status lii_sns_find_topic(const lii_aws_call *call, const char *arn, li_local
 
 /* ---- attributes */
 
-static int is_fifo(const char *name)
-{
-    return strlen(name) > 5 && strcmp(name + strlen(name) - 5, ".fifo") == 0;
-}
-
 static void copy_attributes(void *user, const char *arn, const li_local_topic_options *o)
 {
     cJSON *map = user;
@@ -68,7 +63,7 @@ static void copy_attributes(void *user, const char *arn, const li_local_topic_op
             lii_aws_set(map, each->string, cJSON_GetStringValue(each));
     }
     cJSON_Delete(stored);
-    if (!is_fifo(arn))
+    if (!lii_is_fifo_name(lii_slice(arn, LI_Z)))
         return;
     lii_aws_set(map, "FifoTopic", "true");
     lii_aws_set_boolean(map, "ContentBasedDeduplication", o->is_content_based != 0);
@@ -84,17 +79,18 @@ static li_status set_attribute(cJSON *map, const char *topic, const char *name, 
 
     if (strcmp(name, "FifoTopic") == 0 || strcmp(name, "ContentBasedDeduplication") == 0) {
         if (strcmp(name, "FifoTopic") == 0)
-            is_valid = choice == is_fifo(topic);
+            is_valid = choice == lii_is_fifo_name(lii_slice(topic, LI_Z));
         else
-            is_valid = choice == 0 || (choice == 1 && is_fifo(topic));
-        if (!is_fifo(topic))
+            is_valid = choice == 0 || (choice == 1 && lii_is_fifo_name(lii_slice(topic, LI_Z)));
+        if (!lii_is_fifo_name(lii_slice(topic, LI_Z)))
             text = "";
         else if (choice)
             text = "true";
         else
             text = "false";
     } else if (strcmp(name, "FifoThroughputScope") == 0) {
-        is_valid = is_fifo(topic) && lii_word_place("Topic MessageGroup", ' ', lii_slice(text, LI_Z)) >= 0;
+        is_valid = lii_is_fifo_name(lii_slice(topic, LI_Z)) &&
+                   lii_word_place("Topic MessageGroup", ' ', lii_slice(text, LI_Z)) >= 0;
     } else if (strcmp(name, "ArchivePolicy") == 0 || strcmp(name, "MaximumMessageSize") == 0) {
         return lii_aws_fail(error, "InvalidParameter",
                             "Invalid parameter: Attributes Reason: %s is not supported by this server", name);
@@ -140,7 +136,7 @@ static li_status set_initial_attributes(cJSON *map, const char *name, const cJSO
     li_status status = LI_OK;
     const cJSON *each;
 
-    if (is_fifo(name) && lii_aws_boolean(lii_aws_member(given, "FifoTopic")) != 1)
+    if (lii_is_fifo_name(lii_slice(name, LI_Z)) && lii_aws_boolean(lii_aws_member(given, "FifoTopic")) != 1)
         return lii_aws_fail(
             error, "InvalidParameter",
             "Invalid parameter: Topic Name: a name that ends in .fifo requires the attribute FifoTopic");

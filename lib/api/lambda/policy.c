@@ -44,11 +44,7 @@ static void write_policy(void *user, const char *json, size_t len, const char *r
 
 static int is_account(li_slice text)
 {
-    size_t i = 0;
-
-    while (i < text.len && text.ptr[i] >= '0' && text.ptr[i] <= '9')
-        i++;
-    return i == 12 && text.len == 12;
+    return text.len == 12 && lii_is_digits(text);
 }
 
 /* Everybody, a service, or a name of IAM, as which an account is written. NULL, or what is wrong; of texts that no principal can be the

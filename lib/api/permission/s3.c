@@ -72,7 +72,7 @@ static li_slice find_subresource(li_slice query)
 
 static int has_version(li_slice text)
 {
-    return text.len > 0 && lii_memmem(text.ptr, text.len, "versionId=", strlen("versionId=")) != NULL;
+    return lii_contains(text, "versionId=");
 }
 
 /* The bucket in BUCKET.s3.REGION.amazonaws.com or BUCKET.localhost. It is empty if the path names the bucket. */

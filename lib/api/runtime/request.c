@@ -17,24 +17,12 @@ static void accept(li_runtime_request *request)
 
 /* ---- the head */
 
-/* The rest of a path behind this. 0: it begins otherwise. */
-static int skip(li_slice *path, const char *text)
-{
-    size_t len = strlen(text);
-
-    if (path->len < len || memcmp(path->ptr, text, len) != 0)
-        return 0;
-    path->ptr += len;
-    path->len -= len;
-    return 1;
-}
-
 /* What is asked for, and with which method. *id: of the invocation that it names. */
 static int32_t read_path(li_slice path, const char **method, li_slice *id)
 {
     const char *end;
 
-    skip(&path, "/2018-06-01");
+    lii_slice_skip(&path, "/2018-06-01");
     *method = "GET";
     if (lii_slice_is(path, "/runtime/invocation/next"))
         return LII_ASKS_NEXT;
@@ -43,7 +31,7 @@ static int32_t read_path(li_slice path, const char **method, li_slice *id)
     *method = "POST";
     if (lii_slice_is(path, "/runtime/init/error"))
         return LII_ASKS_INIT_ERROR;
-    if (!skip(&path, "/runtime/invocation/"))
+    if (!lii_slice_skip(&path, "/runtime/invocation/"))
         return LII_ASKS_REFUSED;
     end = memchr(path.ptr, '/', path.len);
     *id = lii_slice(path.ptr, end ? (size_t)(end - path.ptr) : path.len);
@@ -100,8 +88,8 @@ static void keep_error_type(li_runtime_request *request, li_slice type)
 {
     enum { MAX_TYPE_LEN = 120 };
     li_slice name = type;
-    int is_function = skip(&name, "Function.");
-    int has_prefix = is_function || skip(&name, "Runtime.");
+    int is_function = lii_slice_skip(&name, "Function.");
+    int has_prefix = is_function || lii_slice_skip(&name, "Runtime.");
     int has_name = name.len >= 2 && name.ptr[0] >= 'A' && name.ptr[0] <= 'Z';
 
     if (!has_prefix || !has_name || type.len > MAX_TYPE_LEN) {
@@ -129,7 +117,7 @@ static int is_streamed(const li_api_request *head, li_slice mode, li_slice type)
         return lii_slice_is(mode, "streaming");
     if (lii_slice_is(type, "application/vnd.awslambda.http-integration-response"))
         return 1;
-    if (type.len == 0 || skip(&type, "application/json"))
+    if (type.len == 0 || lii_slice_skip(&type, "application/json"))
         return 0;
     return lii_ask_header(head->headers, head->n_headers, "Trailer").ptr != NULL;
 }

@@ -64,10 +64,7 @@ static void write_lower(lii_buf *out, li_slice name)
 
 static int same_header(const li_api_header *a, const li_api_header *b)
 {
-    li_slice x = lii_measured(a->name);
-    li_slice y = lii_measured(b->name);
-
-    return x.len == y.len && (x.len == 0 || strncasecmp(x.ptr, y.ptr, x.len) == 0);
+    return lii_slice_equal_nocase(lii_measured(a->name), lii_measured(b->name));
 }
 
 /* The header i and all of its name behind it; 0: one before it had them. */

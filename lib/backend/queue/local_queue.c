@@ -25,11 +25,6 @@ li_status li_local_queue_options_init(li_local_queue_options *options, size_t si
     return lii_options_init(options, size, &defaults, sizeof defaults);
 }
 
-int lii_local_is_fifo_name(li_slice name)
-{
-    return name.len > SUFFIX_LEN && memcmp(name.ptr + name.len - SUFFIX_LEN, ".fifo", SUFFIX_LEN) == 0;
-}
-
 static li_status out_of_range(li_error *err, const char *member, int max, uint64_t value)
 {
     return lii_error(err, LI_E_VALIDATION, LI_DETAIL_LIMIT_RANGE, member, "%s must be between 0 and %d, but is %llu", member, max,
@@ -43,7 +38,7 @@ static li_status check_options(const lii_local_host *host, const li_local_queue_
     li_slice name = lii_measured(o->name);
     const char *zero = o->max_messages == 0 ? "max_messages" : o->max_message_bytes == 0 ? "max_message_bytes" : NULL;
 
-    if (o->is_fifo && (!lii_local_is_fifo_name(name) || !lii_is_plain(lii_piece(name.ptr, name.len - SUFFIX_LEN), LII_LOCAL_NAME - SUFFIX_LEN)))
+    if (o->is_fifo && (!lii_is_fifo_name(name) || !lii_is_plain(lii_piece(name.ptr, name.len - SUFFIX_LEN), LII_LOCAL_NAME - SUFFIX_LEN)))
         return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_TEXT, name,
                          "a FIFO queue's name must be 1 to 80 characters of a-z, A-Z, 0-9, - and _, followed by .fifo, not \"%.*s\"");
     if (!o->is_fifo && !lii_is_plain(name, LII_LOCAL_NAME - SUFFIX_LEN))

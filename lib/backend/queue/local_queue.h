@@ -52,7 +52,6 @@ typedef struct lii_local_host {
 li_status lii_local_queue_create(const lii_local_host *host, const li_local_queue_options *options,
                                  li_local_queue *dead_letter, li_local_queue **queue, li_error *err);
 void lii_local_queue_destroy(li_local_queue *queue);
-int lii_local_is_fifo_name(li_slice name);
 int lii_local_queue_has_listener(li_local_queue *queue); /* such as a mapping */
 
 li_local_queue *lii_local_queue_dead_letters(li_local_queue *queue); /* its dead-letter queue, or NULL */

@@ -211,12 +211,7 @@ int lii_name_is_plain(li_slice name)
 
 int lii_qualifier_is_version(li_slice qualifier)
 {
-    size_t i;
-
-    for (i = 0; i < qualifier.len; i++)
-        if (!is_digit(qualifier.ptr[i]))
-            return 0;
-    return qualifier.len > 0;
+    return lii_is_digits(qualifier);
 }
 
 uint64_t lii_version_number(li_slice text)

@@ -3,11 +3,6 @@
 
 #include <strings.h>
 
-static int is_same_host(li_slice a, const char *b, size_t len)
-{
-    return a.len == len && strncasecmp(a.ptr, b, len) == 0;
-}
-
 /* 127.b.c.d, each of one to three digits and below 256. */
 static int is_loopback_v4(li_slice host)
 {
@@ -47,7 +42,7 @@ int lii_origin_is_local(li_slice host)
 {
     li_slice name = lii_origin_without_port(host);
 
-    if (is_loopback_v4(name) || lii_slice_is(name, "[::1]") || is_same_host(name, "localhost", 9))
+    if (is_loopback_v4(name) || lii_slice_is(name, "[::1]") || lii_slice_is_nocase(name, "localhost"))
         return 1;
     return name.len > 10 && strncasecmp(name.ptr + name.len - 10, ".localhost", 10) == 0;
 }
@@ -61,14 +56,14 @@ static int origin_is_own(li_slice origin, li_slice host)
         skip = 7;
     else if (origin.len > 8 && strncasecmp(origin.ptr, "https://", 8) == 0)
         skip = 8;
-    return skip > 0 && is_same_host(host, origin.ptr + skip, origin.len - skip);
+    return skip > 0 && lii_slice_equal_nocase(host, lii_piece(origin.ptr + skip, origin.len - skip));
 }
 
 const char *lii_origin_refusal(li_slice host, li_slice origin, li_slice site)
 {
     if (origin.ptr && !origin_is_own(origin, host))
         return "Cross-origin requests from web pages are not allowed.";
-    if (is_same_host(site, "cross-site", 10))
+    if (lii_slice_is_nocase(site, "cross-site"))
         return "Cross-site requests from web pages are not allowed.";
     return NULL;
 }

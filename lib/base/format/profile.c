@@ -25,11 +25,6 @@ static li_slice trim(const char *begin, const char *end)
     return lii_piece(begin, (size_t)(last - begin));
 }
 
-static int is_name(li_slice name, li_slice other)
-{
-    return name.len == other.len && (name.len == 0 || strncasecmp(name.ptr, other.ptr, name.len) == 0);
-}
-
 void lii_profile_begin(lii_profile_reader *r, const char *text)
 {
     memset(r, 0, sizeof *r);
@@ -102,7 +97,7 @@ int lii_profile_next(lii_profile_reader *r)
 
 int lii_profile_is(const lii_profile_reader *r, const char *name)
 {
-    return r->block.len == 0 && is_name(r->name, lii_slice(name, LI_Z));
+    return r->block.len == 0 && lii_slice_equal_nocase(r->name, lii_slice(name, LI_Z));
 }
 
 li_slice lii_profile_first_word(li_slice value)
@@ -158,7 +153,7 @@ const char *lii_profile_check(const char *text, const char *section, unsigned *l
         if (r.is_header || r.block.len > 0)
             continue;
         for (i = 0; i < n_names; i++)
-            if (is_name(names[i], r.name))
+            if (lii_slice_equal_nocase(names[i], r.name))
                 return "this setting appears twice in its section; remove one";
         if (n_names < NAMES_MAX)
             names[n_names++] = r.name;
@@ -185,7 +180,8 @@ li_slice lii_profile_get(const char *text, const char *section, const char *bloc
     lii_profile_reader r;
 
     for (lii_profile_begin(&r, text); lii_profile_next(&r);) {
-        int is_wanted = is_name(r.name, lii_slice(name, LI_Z)) && is_name(r.block, lii_slice(block, LI_Z));
+        int is_wanted = lii_slice_equal_nocase(r.name, lii_slice(name, LI_Z)) &&
+                        lii_slice_equal_nocase(r.block, lii_slice(block, LI_Z));
 
         if (strcmp(r.section, section) == 0) {
             has_section = 1;

@@ -185,17 +185,12 @@ li_slice lii_aws_config_choose(const lii_aws_config *c, const char *variable, co
     return lii_aws_config_get(c, c->profile, name);
 }
 
-static int is_true(li_slice value)
-{
-    return value.len == 4 && strncasecmp(value.ptr, "true", 4) == 0;
-}
-
 /* Even an empty variable takes precedence over the profile. */
 int lii_aws_config_is_true(const lii_aws_config *c, const char *variable, const char *name)
 {
     if (getenv(variable))
         return lii_aws_is_true(variable);
-    return is_true(lii_aws_config_get(c, c->profile, name));
+    return lii_slice_is_nocase(lii_aws_config_get(c, c->profile, name), "true");
 }
 
 /* ---- endpoints */
@@ -238,7 +233,8 @@ static int find_url(lii_aws_config *c, const char *id, li_slice *url, lii_aws_ro
 
 int lii_aws_config_route(lii_aws_config *c, const char *id, lii_aws_route *route)
 {
-    int is_dual_stack_s3 = strcmp(id, "S3") == 0 && is_true(get_setting(c, c->profile, "s3", "use_dualstack_endpoint"));
+    int is_dual_stack_s3 = strcmp(id, "S3") == 0 &&
+                           lii_slice_is_nocase(get_setting(c, c->profile, "s3", "use_dualstack_endpoint"), "true");
     li_slice url;
 
     memset(route, 0, sizeof *route);
@@ -293,7 +289,7 @@ int lii_aws_config_check_supported(lii_aws_config *c, const li_engine *engine)
     if (strstr(name, "fips"))
         return lii_aws_config_fail(
             c, "the region %s is not supported; remove \"fips\" from it, and set use_fips_endpoint = true", name);
-    if (is_true(get_setting(c, c->profile, "s3", "use_accelerate_endpoint")))
+    if (lii_slice_is_nocase(get_setting(c, c->profile, "s3", "use_accelerate_endpoint"), "true"))
         return lii_aws_config_fail(
             c, "use_accelerate_endpoint in the profile \"%.60s\" is not supported; use a profile without it",
             c->profile);

@@ -295,7 +295,7 @@ static int uses_ipv6(const lii_aws_config *config)
 
     if (mode.len == 0)
         return lii_aws_config_is_true(config, "AWS_IMDS_USE_IPV6", "imds_use_ipv6");
-    return mode.len == 4 && strncasecmp(mode.ptr, "IPv6", 4) == 0;
+    return lii_slice_is_nocase(mode, "IPv6");
 }
 
 int lii_aws_from_instance(lii_aws_fetch *f, const lii_aws_config *config)

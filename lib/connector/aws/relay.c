@@ -28,7 +28,7 @@ static int is_of_connection(li_slice name)
     size_t i;
 
     for (i = 0; names[i]; i++)
-        if (name.len == strlen(names[i]) && strncasecmp(name.ptr, names[i], name.len) == 0)
+        if (lii_slice_is_nocase(name, names[i]))
             return 1;
     return 0;
 }
@@ -133,9 +133,9 @@ static int copy_headers(relayed *r, const li_api_request *from)
     for (i = 0; is_copied && i < from->n_headers; i++) {
         name = lii_measured(from->headers[i].name);
         value = lii_measured(from->headers[i].value);
-        if (name.len == 12 && strncasecmp(name.ptr, "Content-Type", 12) == 0)
+        if (lii_slice_is_nocase(name, "Content-Type"))
             has_type = 1;
-        if (!is_of_connection(name) && !(name.len == 14 && strncasecmp(name.ptr, "Content-Length", 14) == 0))
+        if (!is_of_connection(name) && !lii_slice_is_nocase(name, "Content-Length"))
             is_copied = add_header(r, name, value.len ? ": " : ";", value);
     }
     return is_copied && (has_type || add_header(r, LII_S("Content-Type"), ":", LII_S("")));

@@ -730,7 +730,7 @@ li_status lii_sqs_source_make(const lii_aws_endpoint *endpoint, const lii_arn *a
     snprintf(s->name, sizeof s->name, "%.*s", (int)arn->resource.len, arn->resource.ptr);
     snprintf(s->account, sizeof s->account, "%.*s", (int)arn->account.len, arn->account.ptr);
     snprintf(region, sizeof region, "%.*s", (int)arn->region.len, arn->region.ptr);
-    s->is_fifo = lii_sqs_is_fifo(arn->resource);
+    s->is_fifo = lii_is_fifo_name(arn->resource);
     begin(s, region);
     lii_aws_queue_url(&s->setup, arn, &s->url);
     if (s->url.status != LI_OK) {

@@ -152,11 +152,6 @@ typedef struct lii_sqs_consumer {
     lii_aws_request check;  /* asks whether it exists */
 } lii_sqs_consumer;
 
-static inline int lii_sqs_is_fifo(li_slice name)
-{
-    return name.len > 5 && memcmp(name.ptr + name.len - 5, ".fifo", 5) == 0;
-}
-
 /* ---- sqs_consumer.c */
 void lii_sqs_consumer_release(void *consumer);
 

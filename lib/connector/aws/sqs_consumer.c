@@ -13,7 +13,7 @@ enum { MAX_NAME = 80, MAX_ACCOUNT = 19, AWAIT_MS = 10 };
 
 static int is_queue_name(li_slice name)
 {
-    size_t suffix_len = lii_sqs_is_fifo(name) ? strlen(".fifo") : 0;
+    size_t suffix_len = lii_is_fifo_name(name) ? strlen(".fifo") : 0;
 
     return lii_is_plain(lii_piece(name.ptr, name.len - suffix_len), MAX_NAME - suffix_len);
 }

@@ -97,7 +97,7 @@ static li_status put_letter(void *self, const li_record *record, li_destination_
     l->request.timeout_ms = TIMEOUT_MS;
     l->request.done = letter_sent;
     l->request.user = l;
-    l->message = message_of(record, lii_sqs_is_fifo(lii_slice(consumer->dead_letters, LI_Z)));
+    l->message = message_of(record, lii_is_fifo_name(lii_slice(consumer->dead_letters, LI_Z)));
     l->n_own = lii_letter_count_own(record);
     l->done = done;
     l->user = user;

@@ -217,7 +217,7 @@ static li_local_queue *local_queue_of(li_engine *engine, const lii_arn *arn, li_
     if (!LII_CONFIG(engine, auto_queues))
         return NULL;
     options.name = arn->resource;
-    options.is_fifo = (uint32_t)lii_local_is_fifo_name(options.name);
+    options.is_fifo = (uint32_t)lii_is_fifo_name(options.name);
     options.max_message_bytes = (uint64_t)LII_CONFIG(engine, destination_bytes);
     *status = li_local_queue_new(engine, &options, &queue, NULL);        /* also sets it when another thread was first */
     return queue;

@@ -106,11 +106,6 @@ static li_status unknown(const char *target, li_error *err)
                      "no backend is registered for the destination %s", target);
 }
 
-static int ends_in_fifo(li_slice text)
-{
-    return text.len > 5 && memcmp(text.ptr + text.len - 5, ".fifo", 5) == 0;
-}
-
 static li_status check_function(li_engine *engine, const char *target, const li_function *self, li_error *err)
 {
     li_slice none = { NULL, 0 };
@@ -138,7 +133,7 @@ li_status lii_destination_check(li_engine *engine, const char *target, const li_
                          strstr(target, "://") ? LI_DETAIL_DESTINATION_UNKNOWN : LI_DETAIL_DESTINATION_ARN, target,
                          "%s: \"%.180s\" is neither an ARN nor a registered destination", member, target);
     }
-    if (ends_in_fifo(arn.resource) && (lii_slice_is(arn.service, "sqs") || lii_slice_is(arn.service, "sns")))
+    if (lii_is_fifo_name(arn.resource) && (lii_slice_is(arn.service, "sqs") || lii_slice_is(arn.service, "sns")))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_DESTINATION_FIFO, target,
                          "%s: a FIFO queue or topic cannot be a destination", member);
     if (lii_slice_is(arn.service, "lambda"))
@@ -160,7 +155,7 @@ li_status lii_dead_letter_check(li_engine *engine, const char *target, li_error 
     size_t len = strlen(target);
     lii_arn arn;
 
-    if ((lii_arn_is_of(target, len, "sqs") || lii_arn_is_of(target, len, "sns")) && ends_in_fifo(lii_piece(target, len)))
+    if ((lii_arn_is_of(target, len, "sqs") || lii_arn_is_of(target, len, "sns")) && lii_is_fifo_name(lii_piece(target, len)))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_DESTINATION_FIFO, target, "a dead-letter queue must not be a FIFO queue or topic");
     if (lii_destination_exists(engine, target, len))
         return LI_OK;

@@ -133,7 +133,7 @@ li_status lii_row_named_queue(li_engine *engine, li_slice name, li_local_queue *
     li_local_queue_options o = LI_LOCAL_QUEUE_OPTIONS_INIT;
 
     o.name = name;
-    o.is_fifo = (uint32_t)lii_local_is_fifo_name(name);
+    o.is_fifo = (uint32_t)lii_is_fifo_name(name);
     return li_local_queue_find(engine, name.ptr, name.len, queue) == LI_OK ? LI_OK : li_local_queue_new(engine, &o, queue, err);
 }
 
@@ -151,7 +151,7 @@ li_status lii_row_to_queue(li_engine *engine, li_slice key, li_slice value, li_e
         o.annotations = lii_piece(end + 1, value.len - (size_t)(end + 1 - value.ptr));
     o.name = key;
     o.is_change = 1;
-    o.is_fifo = (uint32_t)lii_local_is_fifo_name(key);
+    o.is_fifo = (uint32_t)lii_is_fifo_name(key);
     o.visibility_timeout_ms = strtoull(at, &at, 10);
     o.max_messages = strtoull(at, &at, 10);
     o.max_message_bytes = strtoull(at, &at, 10);

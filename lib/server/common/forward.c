@@ -93,8 +93,7 @@ static int has_header(const li_api_request *request, const char *wanted_name, co
         li_slice name = lii_measured(request->headers[i].name);
         li_slice value = lii_measured(request->headers[i].value);
 
-        if (name.len == strlen(wanted_name) && strncasecmp(name.ptr, wanted_name, name.len) == 0 &&
-            lii_slice_is(value, wanted_value))
+        if (lii_slice_is_nocase(name, wanted_name) && lii_slice_is(value, wanted_value))
             return 1;
     }
     return 0;

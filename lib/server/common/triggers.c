@@ -256,8 +256,7 @@ li_status triggers_check_state_machine(const server_context *context, const char
 
 static int contains(li_slice text, const char *part)
 {
-    text = lii_measured(text);
-    return text.len > 0 && memmem(text.ptr, text.len, part, strlen(part)) != NULL;
+    return lii_contains(lii_measured(text), part);
 }
 
 static li_slice find_header(const li_api_request *request, const char *wanted)
@@ -265,7 +264,7 @@ static li_slice find_header(const li_api_request *request, const char *wanted)
     for (size_t i = 0; i < request->n_headers; i++) {
         li_slice name = lii_measured(request->headers[i].name);
 
-        if (name.len == strlen(wanted) && strncasecmp(name.ptr, wanted, name.len) == 0)
+        if (lii_slice_is_nocase(name, wanted))
             return lii_measured(request->headers[i].value);
     }
     return LII_S("");

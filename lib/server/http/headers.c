@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/private.h"
+#include "base/slice.h"
 #include "server/http/http.h"
 
 static int is_blank(char c)
@@ -100,16 +101,11 @@ static li_slice header_of(const li_api_request *given, const char *name)
     return (li_slice){ "", 0 };
 }
 
-static int contains(li_slice text, const char *part)
-{
-    return memmem(text.ptr, text.len, part, strlen(part)) != NULL;
-}
-
 /* The SDKs sign with the access key that functions get, and pass on the trace header of the invocation. */
 int headers_are_from_function(const li_api_request *given)
 {
-    return contains(header_of(given, "Authorization"), "Credential=" KEY_OF_FUNCTIONS "/") ||
-           contains(header_of(given, "X-Amzn-Trace-Id"), "Lineage=");
+    return lii_contains(header_of(given, "Authorization"), "Credential=" KEY_OF_FUNCTIONS "/") ||
+           lii_contains(header_of(given, "X-Amzn-Trace-Id"), "Lineage=");
 }
 
 /* The calls of an attached runtime, or of a function with the user's own credentials, may look like any other. Every
@@ -120,13 +116,13 @@ static int is_served_in_shutdown(const http_server *h, const li_api_request *giv
 
     if (h->context->shutdown_phase == SHUTDOWN_CLOSED)
         return 0;
-    if (headers_are_from_function(given) || contains(given->target, "/_lambdainvoke/responses/"))
+    if (headers_are_from_function(given) || lii_contains(given->target, "/_lambdainvoke/responses/"))
         return 1;
-    if (credentials_are_emulators(&h->context->options) && contains(signature, "Credential=" KEY_OF_EMULATOR "/") &&
+    if (credentials_are_emulators(&h->context->options) && lii_contains(signature, "Credential=" KEY_OF_EMULATOR "/") &&
         is_loopback(given->peer.ptr))
         return 1;
     return (h->context->options.n_attached > 0 || h->context->options.has_aws_credentials) &&
-           contains(signature, "Credential=") && is_loopback(given->peer.ptr);
+           lii_contains(signature, "Credential=") && is_loopback(given->peer.ptr);
 }
 
 const char *headers_check(const request *r, const char *method, const char *version, li_api_request *of, int *status)

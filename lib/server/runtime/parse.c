@@ -66,11 +66,6 @@ size_t runtime_trailers_read(const char *text, size_t size, li_api_header *heade
     return read_lines(text, text + size, headers);
 }
 
-static int is_word(li_slice text, const char *word)
-{
-    return text.len == strlen(word) && strncasecmp(text.ptr, word, text.len) == 0;
-}
-
 /* Digits alone; -1: it is none, or too large. */
 static int read_number(li_slice text, int base, uint64_t *number)
 {
@@ -99,20 +94,20 @@ static int read_framing(runtime_headers *head)
         li_slice name = head->headers[i].name;
         li_slice value = head->headers[i].value;
 
-        if (is_word(name, "Content-Length")) {
+        if (lii_slice_is_nocase(name, "Content-Length")) {
             n_lengths++;
             if (read_number(value, 10, &head->length) != 0)
                 return -1;
-        } else if (is_word(name, "Transfer-Encoding")) {
+        } else if (lii_slice_is_nocase(name, "Transfer-Encoding")) {
             n_lengths++;
-            head->is_chunked = is_word(value, "chunked");
+            head->is_chunked = lii_slice_is_nocase(value, "chunked");
             if (!head->is_chunked)
                 return -1;
-        } else if (is_word(name, "Connection")) {
-            if (is_word(value, "close"))
+        } else if (lii_slice_is_nocase(name, "Connection")) {
+            if (lii_slice_is_nocase(value, "close"))
                 head->is_last = 1;
-        } else if (is_word(name, "Expect")) {
-            head->wants_continue = is_word(value, "100-continue");
+        } else if (lii_slice_is_nocase(name, "Expect")) {
+            head->wants_continue = lii_slice_is_nocase(value, "100-continue");
         }
     }
     if (n_lengths > 1)

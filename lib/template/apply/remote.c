@@ -1,5 +1,6 @@
 /* remote.c - creates a template's resources in the services that have an endpoint, unless they exist there. apply.c
  * calls it. */
+#include "base/slice.h"
 #include "template/apply/apply.h"
 
 li_status lii_apply_call_service(lii_apply *a, const char *service, const char *operation, const cJSON *input,
@@ -67,7 +68,7 @@ static li_status create_queue(lii_apply *a, cJSON *entry, const cJSON *input)
             cJSON_free(text);
         }
     }
-    if (strlen(name) > 5 && strcmp(name + strlen(name) - 5, ".fifo") == 0)
+    if (lii_is_fifo_name(lii_slice(name, LI_Z)))
         lii_doc_add_string(attributes, "FifoQueue", "true");
     return call_and_delete(a, "sqs", "CreateQueue", request);
 }

@@ -3,6 +3,7 @@
  * and is deleted at a later start. apply.c calls it before the first apply. */
 #include "base/error.h"
 #include "base/os.h"
+#include "base/slice.h"
 #include "template/apply/apply.h"
 
 enum { NAME_SIZE = 70 };
@@ -40,7 +41,7 @@ static li_status send_remote(const feed *f, const char *name, const char *group,
     snprintf(url, sizeof url, "http://localhost/%s/%s", li_engine_get_account(f->engine), name);
     lii_doc_add_string(body, "QueueUrl", url);
     lii_doc_add_string(body, "MessageBody", text);
-    if (strlen(name) > 5 && strcmp(name + strlen(name) - 5, ".fifo") == 0)
+    if (lii_is_fifo_name(lii_slice(name, LI_Z)))
         lii_doc_add_string(body, "MessageGroupId", group);
     for (i = 0; i < n; i++) {
         one = lii_doc_add_object(list, attributes[i].name.ptr);

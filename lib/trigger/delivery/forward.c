@@ -24,11 +24,6 @@ int lii_target_is_of(const li_trigger *t, const char *service)
     return lii_arn_is_of(arn.ptr, arn.len, service);
 }
 
-int lii_is_fifo_arn(li_slice arn)
-{
-    return arn.len > 5 && memcmp(arn.ptr + arn.len - 5, ".fifo", 5) == 0;
-}
-
 li_status lii_target_check(const li_trigger *t, const char *services, li_error *err)
 {
     int has_group = lii_option_text(t, "messageGroupId").len > 0;
@@ -43,7 +38,7 @@ li_status lii_target_check(const li_trigger *t, const char *services, li_error *
                                 "a trigger has either a function or a targetArn, but this one has both");
     if (has_group && !lii_target_is_of(t, "sqs"))
         return lii_option_wrong("messageGroupId", err, "it can only be set when targetArn is a queue");
-    if (has_group || !lii_is_fifo_arn(target) || lii_field_find(t->kind->fields, "messageGroupId") == SIZE_MAX)
+    if (has_group || !lii_is_fifo_name(target) || lii_field_find(t->kind->fields, "messageGroupId") == SIZE_MAX)
         return LI_OK;
     if (lii_target_is_of(t, "sqs"))
         return lii_option_wrong("messageGroupId", err, "it is required for a FIFO queue (SqsParameters)");

@@ -10,7 +10,6 @@
 
 int lii_has_target(const li_trigger *t); /* the option targetArn is set */
 int lii_target_is_of(const li_trigger *t, const char *service);
-int lii_is_fifo_arn(li_slice arn);
 /* For prepare: check the options of a target. services lists those that it can be of, such as "sqs sns". */
 li_status lii_target_check(const li_trigger *t, const char *services, li_error *err);
 

@@ -110,7 +110,7 @@ static li_status check_target(const li_trigger *t, li_error *err)
 {
     li_slice arn = lii_option_text(t, "targetArn");
 
-    if (lii_is_fifo_arn(arn))
+    if (lii_is_fifo_name(arn))
         return lii_option_wrong("targetArn", err, "a bucket cannot notify a FIFO queue or topic");
     if (lii_target_is_of(t, "events") && !lii_ends_with(arn, LII_S(":event-bus/default")))
         return lii_option_wrong("targetArn", err, "a bucket can only send events to the default event bus");
