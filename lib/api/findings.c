@@ -156,8 +156,7 @@ static void list_findings(lii_request *request)
         lii_reply_invalid(request, "Skip must be the number of findings to leave out.");
         return;
     }
-    if (lii_request_query(request, "All", all, sizeof all) < 0 ||
-        lii_word_place("false true", ' ', lii_slice(all, LI_Z)) < 0) {
+    if (lii_request_query(request, "All", all, sizeof all) < 0 || !lii_is_listed("false true", all)) {
         lii_reply_invalid(request, "All must be true or false.");
         return;
     }

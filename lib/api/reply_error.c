@@ -17,14 +17,8 @@
 /* Members that the API model spells with a capital. */
 static int has_capital_message(const char *code)
 {
-    static const char *const codes[] = { NOT_FOUND, "ServiceException", "ResourceInUseException", "RecursiveInvocationException",
-                                         "AccessDeniedException", "UnknownOperationException" };
-    size_t i;
-
-    for (i = 0; i < sizeof codes / sizeof codes[0]; i++)
-        if (strcmp(codes[i], code) == 0)
-            return 1;
-    return 0;
+    return lii_is_listed(NOT_FOUND " ServiceException ResourceInUseException RecursiveInvocationException AccessDeniedException "
+                         "UnknownOperationException", code);
 }
 
 static void reply_error(lii_request *request, int32_t status, const char *code, const char *type, const char *reason,

@@ -74,7 +74,7 @@ static void require_scope(token_draft *d, const cJSON *scopes)
 
     if (is_claim_given(d, "scope") || is_claim_given(d, "scp"))
         return;
-    if (lii_word_place(d->scopes, ' ', lii_slice(scope, LI_Z)) >= 0)
+    if (lii_is_listed(d->scopes, scope))
         return;
     if (len + strlen(scope) + 2 > sizeof d->scopes)
         snprintf(d->error, sizeof d->error, "The routes have too many scopes for one token. Choose one with --route.");

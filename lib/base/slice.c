@@ -78,3 +78,8 @@ int lii_word_place(const char *list, char between, li_slice word)
     }
     return -1;
 }
+
+int lii_is_listed(const char *list, const char *word)
+{
+    return lii_word_place(list, ' ', lii_slice(word, LI_Z)) >= 0;
+}

@@ -82,5 +82,6 @@ int lii_is_plain(li_slice text, size_t most);    /* 1 to so many of a-z, A-Z, 0-
 
 /* The index of a word in a list whose words are separated by `between`, or -1. */
 int lii_word_place(const char *list, char between, li_slice word);
+int lii_is_listed(const char *list, const char *word); /* in such a list with spaces */
 
 #endif

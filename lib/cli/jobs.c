@@ -102,9 +102,9 @@ static int check_state(const arguments *a)
         return CLI_OK;
     if (!(a->subcommand->takes & STATE) && !is_run_all(a))
         return cli_usage(command, "--state applies only to list and run-now --all", NULL);
-    if (is_run_all(a) && lii_word_place("scheduled retrying", ' ', lii_slice(state, LI_Z)) < 0)
+    if (is_run_all(a) && !lii_is_listed("scheduled retrying", state))
         return cli_usage(command, "--state must be retrying or scheduled, but is", state);
-    if (lii_word_place("due scheduled retrying running failed", ' ', lii_slice(state, LI_Z)) < 0)
+    if (!lii_is_listed("due scheduled retrying running failed", state))
         return cli_usage(command, "--state must be due, scheduled, retrying, running or failed, but is", state);
     return CLI_OK;
 }

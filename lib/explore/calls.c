@@ -37,7 +37,7 @@ static const sdk_service *find_sdk_service(const char *name, const char *operati
     for (s = sdk_services; s->name[0]; s++) {
         if (strcmp(s->name, name) != 0)
             continue;
-        if (!s->operations || lii_word_place(s->operations, ' ', lii_slice(operation, LI_Z)) >= 0)
+        if (!s->operations || lii_is_listed(s->operations, operation))
             break;
     }
     return s;
@@ -146,7 +146,7 @@ uint32_t li_private_explore_http(li_invocation *invocation, const char *method, 
     uint32_t faults = LII_EXPLORE_EXTRA | (possible & LI_EXPLORE_LOST_RESPONSE);
     char what[128];
 
-    if (lii_word_place("GET HEAD OPTIONS TRACE", ' ', lii_slice(method, LI_Z)) >= 0)
+    if (lii_is_listed("GET HEAD OPTIONS TRACE", method))
         return 0;
     if (possible & LI_EXPLORE_CRASH)
         faults |= LII_EXPLORE_HTTP_CRASH;

@@ -79,7 +79,7 @@ int lii_sdk_response_read(lii_sdk_response *r, lii_json_value response)
 
 int lii_sdk_is(const lii_sdk_request *r, const char *service, const char *operations)
 {
-    return strcmp(r->service, service) == 0 && lii_word_place(operations, ' ', lii_slice(r->operation, LI_Z)) >= 0;
+    return strcmp(r->service, service) == 0 && lii_is_listed(operations, r->operation);
 }
 
 int lii_sdk_next_pair(li_slice *rest, li_slice *name, li_slice *value)
@@ -124,7 +124,7 @@ static int is_own_token_name(const char *service, li_slice name)
     size_t i;
 
     for (i = 0; i < sizeof own_token_names / sizeof own_token_names[0]; i++)
-        if (lii_word_place(own_token_names[i].services, ' ', lii_slice(service, LI_Z)) >= 0)
+        if (lii_is_listed(own_token_names[i].services, service))
             return lii_word_place(own_token_names[i].names, ' ', name) >= 0;
     return 0;
 }

@@ -340,7 +340,7 @@ static void write_excerpt(li_slice body, char out[EXCERPT_SIZE])
 
 static int calls_one_of(const call *c, const char *services)
 {
-    return lii_word_place(services, ' ', lii_slice(c->service, LI_Z)) >= 0;
+    return lii_is_listed(services, c->service);
 }
 
 /* Any request may contain a secret, so only tests and development servers log it. */

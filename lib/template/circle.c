@@ -62,7 +62,7 @@ static int is_apart(const lii_resource *r, const char *key)
 
     if (strcmp(r->type, "AWS::Serverless::GraphQLApi") == 0 || strcmp(r->type, "AWS::Serverless::WebSocketApi") == 0)
         return 1;
-    return lii_word_place(apart, ' ', lii_slice(key, LI_Z)) >= 0;
+    return lii_is_listed(apart, key);
 }
 
 /* from is the resource itself, or the start of its nested stack. */

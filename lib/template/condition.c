@@ -1,17 +1,12 @@
 /* condition.c - Conditions, and the functions that they are made of. */
+#include "base/slice.h"
 #include "template/sheet.h"
 
 enum { CONDITION_NEW, CONDITION_EVALUATING, CONDITION_FALSE, CONDITION_TRUE }; /* lii_node.state */
 
 int lii_is_condition(const char *function)
 {
-    static const char *const known[] = { "Fn::Equals", "Fn::And", "Fn::Or", "Fn::Not", "Condition" };
-    size_t i;
-
-    for (i = 0; i < sizeof known / sizeof known[0]; i++)
-        if (strcmp(function, known[i]) == 0)
-            return 1;
-    return 0;
+    return lii_is_listed("Fn::Equals Fn::And Fn::Or Fn::Not Condition", function);
 }
 
 /* Texts, or lists of them. 12 and "12" are one. */

@@ -1,6 +1,7 @@
 /* gateway.c - finds the APIs of a template, and collects the settings that all routes of an API share. These are spread
  * over the API's own resource, its OpenAPI body, and resources that refer to it. api.h gives an overview. */
 #include "base/os.h"
+#include "base/slice.h"
 #include "template/api.h"
 
 #include <ctype.h>
@@ -79,15 +80,9 @@ void lii_api_put_texts(li_template *t, lii_node *to, const char *key, const char
 
 int lii_is_api(const char *type)
 {
-    static const char *const types[] = { "AWS::Serverless::Api", "AWS::Serverless::HttpApi",
-                                         "AWS::Serverless::WebSocketApi", "AWS::ApiGateway::RestApi",
-                                         "AWS::ApiGatewayV2::Api" };
-    size_t i;
-
-    for (i = 0; i < sizeof types / sizeof types[0]; i++)
-        if (strcmp(types[i], type) == 0)
-            return 1;
-    return 0;
+    return lii_is_listed("AWS::Serverless::Api AWS::Serverless::HttpApi AWS::Serverless::WebSocketApi "
+                         "AWS::ApiGateway::RestApi AWS::ApiGatewayV2::Api",
+                         type);
 }
 
 int lii_is_api_part(const char *type)

@@ -583,19 +583,9 @@ const char *lii_user_pool_arn(li_template *t, lii_resource *pool)
 /* Types of which all attributes are known: another one is a mistake. */
 static int is_closed(const char *type)
 {
-    static const char *const closed[] = { "AWS::SQS::Queue",
-                                          "AWS::SNS::Topic",
-                                          "AWS::IAM::Role",
-                                          "AWS::Lambda::Function",
-                                          "AWS::Serverless::Function",
-                                          "AWS::DynamoDB::Table",
-                                          "AWS::Serverless::SimpleTable" };
-    size_t i;
-
-    for (i = 0; i < sizeof closed / sizeof closed[0]; i++)
-        if (strcmp(closed[i], type) == 0)
-            return 1;
-    return 0;
+    return lii_is_listed("AWS::SQS::Queue AWS::SNS::Topic AWS::IAM::Role AWS::Lambda::Function "
+                         "AWS::Serverless::Function AWS::DynamoDB::Table AWS::Serverless::SimpleTable",
+                         type);
 }
 
 lii_node *lii_attribute(li_template *t, const char *id, const char *attribute, const lii_node *at)

@@ -18,7 +18,7 @@ typedef struct sort_key {
 
 static int is_one_of(const lii_call *c, const char *names)
 {
-    return lii_word_place(names, ' ', lii_slice(c->out.call.name, LI_Z)) >= 0;
+    return lii_is_listed(names, c->out.call.name);
 }
 
 static int is_of_sam_function(const lii_call *c)

@@ -296,7 +296,7 @@ static const char *find_unset_property(li_template *t, const lii_node *event)
     for (const lii_node *each = lii_tree_first_member(properties); each; each = each->next) {
         int is_unset = each->is_unknown && lii_tree_is(each, "");
 
-        if (is_unset && lii_word_place(dispensable, ' ', lii_slice(each->key, LI_Z)) < 0)
+        if (is_unset && !lii_is_listed(dispensable, each->key))
             return each->key;
     }
     return NULL;
@@ -324,7 +324,7 @@ void lii_sam_state_machine_events(li_template *t, lii_resource *r, const char *a
                 unset, lii_parameter_option(t));
         else if (has_unknown_schedule(t, each))
             lii_warn_at(t, each, "the event does not start the state machine, because its schedule has no value here");
-        else if (lii_word_place(types, ' ', lii_slice(type, LI_Z)) >= 0)
+        else if (lii_is_listed(types, type))
             make_event(t, r, each, (lii_target){ .place = arn });
         else
             lii_warn_at(t, each, "the event does not start the state machine, because its Type must be one of: %s",

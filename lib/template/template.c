@@ -97,7 +97,7 @@ static void check_sections(li_template *t)
     for (each = t->root->first; each; each = each->next) {
         if (strncmp(each->key, "x-", 2) == 0 || strncmp(each->key, "Fn::", 4) == 0)
             continue;
-        if (lii_word_place(known, ' ', lii_slice(each->key, LI_Z)) < 0)
+        if (!lii_is_listed(known, each->key))
             lii_warn_at(t, each, "unknown template section \"%.100s\"%s", each->key,
                         lii_mean(t, each->key, known, NULL));
     }

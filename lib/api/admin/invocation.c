@@ -318,7 +318,7 @@ static const char *read_filters(const lii_request *request, history_search *s, s
         lii_request_query(request, "request", s->request_id, sizeof s->request_id) < 0)
         return "The parameter function, trace or request is too long, or cannot be URL-decoded";
     if (lii_request_query(request, "status", s->status, sizeof s->status) < 0 ||
-        (s->status[0] && lii_word_place("success error timeout failed", ' ', lii_slice(s->status, LI_Z)) < 0))
+        (s->status[0] && !lii_is_listed("success error timeout failed", s->status)))
         return "The parameter status must be success, error, timeout or failed";
     if (s->status[0] && (s->trace[0] || s->request_id[0]))
         return "The parameter status cannot be combined with trace or request";

@@ -52,7 +52,7 @@ void lii_aws_notice_missing_target(const lii_aws_call *call, const char *noun, l
 {
     static const char sending[] = "GetQueueUrl SendMessage SendMessageBatch Publish PublishBatch PutRecord PutRecords";
 
-    if (name.len > 0 && lii_word_place(sending, ' ', lii_slice(call->operation, LI_Z)) >= 0)
+    if (name.len > 0 && lii_is_listed(sending, call->operation))
         lii_aws_notice_missing(call->request, noun, name);
 }
 
@@ -61,7 +61,7 @@ static int may_be_global(const lii_aws_call *call)
 {
     static const char services[] = "account budgets ce cloudfront health iam organizations route53 s3 shield sts waf";
 
-    return strcmp(call->region, "us-east-1") == 0 && lii_word_place(services, ' ', lii_slice(call->service, LI_Z)) >= 0;
+    return strcmp(call->region, "us-east-1") == 0 && lii_is_listed(services, call->service);
 }
 
 void lii_aws_check_region(const lii_aws_call *call)

@@ -182,7 +182,7 @@ static int use_of(const lii_aws_operation *operation)
         "CreateQueue DeleteQueue SetQueueAttributes TagQueue UntagQueue CreateTopic DeleteTopic SetTopicAttributes "
         "Subscribe Unsubscribe SetSubscriptionAttributes";
 
-    if (lii_word_place(changes, ' ', lii_slice(operation->name, LI_Z)) >= 0)
+    if (lii_is_listed(changes, operation->name))
         return LII_LOCKS_SETTINGS;
     if (strncmp(operation->name, "Get", 3) == 0 || strncmp(operation->name, "List", 4) == 0)
         return LII_READS_SETTINGS;

@@ -89,15 +89,14 @@ static li_status set_attribute(cJSON *map, const char *topic, const char *name, 
         else
             text = "false";
     } else if (strcmp(name, "FifoThroughputScope") == 0) {
-        is_valid = lii_is_fifo_name(lii_slice(topic, LI_Z)) &&
-                   lii_word_place("Topic MessageGroup", ' ', lii_slice(text, LI_Z)) >= 0;
+        is_valid = lii_is_fifo_name(lii_slice(topic, LI_Z)) && lii_is_listed("Topic MessageGroup", text);
     } else if (strcmp(name, "ArchivePolicy") == 0 || strcmp(name, "MaximumMessageSize") == 0) {
         return lii_aws_fail(error, "InvalidParameter",
                             "Invalid parameter: Attributes Reason: %s is not supported by this server", name);
     } else {
-        is_valid = strstr(name, "Feedback") ||
-                   lii_word_place("DisplayName Policy DeliveryPolicy KmsMasterKeyId SignatureVersion TracingConfig",
-                                  ' ', lii_slice(name, LI_Z)) >= 0;
+        is_valid =
+            strstr(name, "Feedback") ||
+            lii_is_listed("DisplayName Policy DeliveryPolicy KmsMasterKeyId SignatureVersion TracingConfig", name);
     }
     if (!is_valid)
         return lii_aws_fail(

@@ -65,7 +65,7 @@ static int is_parameter_of(const struct parameter *p, const lii_route *route)
 {
     if (p->operations[0] == '/')
         return strstr(route->path, p->operations) != NULL;
-    return lii_word_place(p->operations, ' ', lii_slice(route->operation, LI_Z)) >= 0;
+    return lii_is_listed(p->operations, route->operation);
 }
 
 /* Returns the value of a parameter, which may be in text, or NULL if the request has none. */
@@ -154,7 +154,7 @@ static int is_first_warning(const lii_request *request, const char *name)
         return 1;
     pthread_mutex_lock(&api->locked.lock);
     len = strlen(warned);
-    is_first = lii_word_place(warned, ' ', lii_slice(name, LI_Z)) < 0;
+    is_first = !lii_is_listed(warned, name);
     if (is_first && len + strlen(name) + 2 <= sizeof api->locked.warned_runtimes)
         snprintf(warned + len, sizeof api->locked.warned_runtimes - len, "%s%s", len > 0 ? " " : "", name);
     pthread_mutex_unlock(&api->locked.lock);

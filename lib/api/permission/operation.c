@@ -353,8 +353,7 @@ static void need_named_operation(lii_sdk_call *call)
         }
     }
     for (row = lii_operation_rows; row->name; row++)
-        if (strcmp(row->name, call->aws.service) == 0 &&
-            lii_word_place(row->operations, ' ', lii_slice(call->aws.operation, LI_Z)) >= 0) {
+        if (strcmp(row->name, call->aws.service) == 0 && lii_is_listed(row->operations, call->aws.operation)) {
             need_listed(call, body, row);
             return;
         }

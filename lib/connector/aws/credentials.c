@@ -70,7 +70,7 @@ static uint64_t read_expiration(li_slice given)
         rest += 1 + strspn(rest + 1, "0123456789");
     has_offset = (*rest == '+' || *rest == '-') && (sscanf(rest + 1, "%2d:%2d", &hours, &minutes) == 2 ||
                                                     sscanf(rest + 1, "%2d%2d", &hours, &minutes) == 2);
-    if (!has_offset && *rest && lii_word_place("Z z UTC", ' ', lii_slice(rest, LI_Z)) < 0)
+    if (!has_offset && *rest && !lii_is_listed("Z z UTC", rest))
         return 0;
     t.tm_year -= 1900;
     t.tm_mon--;

@@ -150,8 +150,7 @@ static int uses_global_sts(const lii_aws_role *role, const char *region)
                                   "eu-north-1 eu-west-1 eu-west-2 eu-west-3 sa-east-1 us-east-1 us-east-2 us-west-1 "
                                   "us-west-2";
 
-    return role->is_sts_global && !role->sts.url[0] && role->sts.variant == 0 &&
-           lii_word_place(regions, ' ', lii_slice(region, LI_Z)) >= 0;
+    return role->is_sts_global && !role->sts.url[0] && role->sts.variant == 0 && lii_is_listed(regions, region);
 }
 
 int lii_aws_from_role(lii_aws_fetch *f, const lii_aws_role *role)
@@ -218,8 +217,7 @@ static int is_container_url(const char *url)
 
     if (is_http && parsed && curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
         curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK)
-        is_allowed = lii_word_place("localhost [::1] 169.254.170.2 169.254.170.23 [fd00:ec2::23]", ' ',
-                                    lii_slice(host, LI_Z)) >= 0 ||
+        is_allowed = lii_is_listed("localhost [::1] 169.254.170.2 169.254.170.23 [fd00:ec2::23]", host) ||
                      (inet_pton(AF_INET, host, &address) == 1 && ntohl(address.s_addr) >> 24 == 127);
     curl_free(host);
     curl_url_cleanup(parsed);

@@ -41,11 +41,6 @@ const lii_aws_partition *lii_aws_partition_of(const char *region)
     return NULL;
 }
 
-static int is_one_of(const char *list, const char *word)
-{
-    return lii_word_place(list, ' ', lii_slice(word, LI_Z)) >= 0;
-}
-
 /* In GovCloud, the usual endpoints of these services are the FIPS ones. */
 static const char *choose_fips_suffix(const lii_aws_endpoint *e, const lii_aws_partition *partition)
 {
@@ -53,7 +48,8 @@ static const char *choose_fips_suffix(const lii_aws_endpoint *e, const lii_aws_p
 
     if (e->variant & LII_AWS_DUAL_STACK)
         usual = "events kafka";
-    if (!(e->variant & LII_AWS_FIPS) || (strcmp(partition->name, "aws-us-gov") == 0 && is_one_of(usual, e->service)))
+    if (!(e->variant & LII_AWS_FIPS) ||
+        (strcmp(partition->name, "aws-us-gov") == 0 && lii_is_listed(usual, e->service)))
         return "";
     return "-fips";
 }

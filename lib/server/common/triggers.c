@@ -295,7 +295,7 @@ static int is_known_trigger(const char *service, const li_api_request *request)
  * have ARNs only in data and policies. */
 static int may_name_function(const char *service, const li_api_request *request)
 {
-    if (lii_word_place("s3 dynamodb sqs kinesis iam", ' ', lii_slice(service, LI_Z)) >= 0)
+    if (lii_is_listed("s3 dynamodb sqs kinesis iam", service))
         return 0;
     return contains(request->body, ":function:") || contains(request->body, "%3Afunction%3A");
 }

@@ -70,7 +70,7 @@ static void note_cause(const li_id *id, const char *kind, const char *source_arn
     lii_table_remove(&invocations.by_id, (const char *)id, sizeof *id); /* a batch keeps its ID when it is retried */
     cause->id = *id;
     cause->n_records = n_records;
-    cause->is_request = lii_word_place(request_kinds, ' ', lii_slice(kind, LI_Z)) >= 0;
+    cause->is_request = lii_is_listed(request_kinds, kind);
     snprintf(cause->text, sizeof cause->text, "%s%s%.*s", kind, name.len > 0 ? " " : "", (int)name.len, name.ptr);
     lii_table_put(&invocations.by_id, (const char *)&cause->id, sizeof *id, cause,
                   NULL); /* or the line has no source */

@@ -461,7 +461,7 @@ static void warn_of_triggers(project *proj, const skipped_resource *r)
     const cJSON *trigger;
 
     cJSON_ArrayForEach(trigger, cJSON_GetObjectItemCaseSensitive(properties, "LambdaConfig")) {
-        if (trigger->string && lii_word_place(never_invoked, ' ', lii_slice(trigger->string, LI_Z)) >= 0)
+        if (trigger->string && lii_is_listed(never_invoked, trigger->string))
             warnings_add(
                 proj,
                 "%s: the emulator does not invoke the trigger %s; send its event with `lambdainvoke trigger occur`",

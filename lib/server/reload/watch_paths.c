@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/slice.h"
 #include "server/reload/watch.h"
 
 enum { FOLDERS_MAX = 20000, LINKS_MAX = 20 };
@@ -122,14 +123,10 @@ static subject *find_or_add_subject(watch *w, watch_purpose purpose, const char 
 /* Files of tools and editors, and installed packages, which are many. */
 int watch_is_ignored(const char *name)
 {
-    static const char *const names[] = { ".",    "..",    "node_modules", "__pycache__", ".git", ".aws-sam", ".venv",
-                                         "venv", ".idea", ".vscode",      ".DS_Store",   "4913", NULL };
     size_t len = strlen(name);
-    size_t i;
 
-    for (i = 0; names[i]; i++)
-        if (strcmp(names[i], name) == 0)
-            return 1;
+    if (lii_is_listed(". .. node_modules __pycache__ .git .aws-sam .venv venv .idea .vscode .DS_Store 4913", name))
+        return 1;
     if (len == 0 || name[len - 1] == '~' || strncmp(name, ".#", 2) == 0)
         return 1;
     return len > 4 && (strcmp(name + len - 4, ".swp") == 0 || strcmp(name + len - 4, ".pyc") == 0);

@@ -314,14 +314,9 @@ static li_status add_outcomes(lii_pg *q, lii_pg_batch *b)
  * while it starts is in its code, and so in that of the others. */
 static int is_shared(lii_pg *q, li_slice table)
 {
-    static const char *const tables[] = { "function",    "version", "alias",  "event-config",
-                                          "provisioned", "trigger", "policy", "mapping" };
-    size_t i;
+    static const char tables[] = "function version alias event-config provisioned trigger policy mapping";
 
-    for (i = 0; i < sizeof tables / sizeof tables[0] && atomic_load(&q->is_threaded); i++)
-        if (lii_slice_is(table, tables[i]))
-            return 1;
-    return 0;
+    return atomic_load(&q->is_threaded) && lii_word_place(tables, ' ', table) >= 0;
 }
 
 /* Adds the writes that have a row which must be new (LII_ROW_IS_NEW), such as the next entry of a durable execution's

@@ -49,7 +49,7 @@ static cJSON *add_planned(lii_apply *a, const char *key, const cJSON *input)
     lii_entry_set(entry, "Call", a->op->name);
     lii_entry_set(entry, "LogicalId", a->call->logical_id);
     cJSON_ArrayForEach(member, input) {
-        if (a->op->keys && lii_word_place(a->op->keys, ' ', lii_slice(member->string, LI_Z)) >= 0)
+        if (a->op->keys && lii_is_listed(a->op->keys, member->string))
             lii_doc_add_copy(planned, member->string, member);
     }
     if (!lii_doc_is_complete(entry) || !lii_json_map_add(a->planned, key)) {

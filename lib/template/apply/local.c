@@ -74,8 +74,7 @@ typedef li_status deploy_source(li_api *api, const char *name, const cJSON *attr
 static int is_left_out(const cJSON *attribute)
 {
     const char *text = cJSON_IsString(attribute) ? attribute->valuestring : "";
-    int is_flag =
-        lii_word_place("FifoQueue FifoTopic ContentBasedDeduplication", ' ', lii_slice(attribute->string, LI_Z)) >= 0;
+    int is_flag = lii_is_listed("FifoQueue FifoTopic ContentBasedDeduplication", attribute->string);
 
     if (strstr(text, "{{resolve:"))
         return 1;

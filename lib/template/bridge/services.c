@@ -174,7 +174,7 @@ static li_status add_service_job(lii_bridge *b, const char *key, const char *ser
  * random password of its own. */
 static int changes_values(const char *operation)
 {
-    return lii_word_place("PutParameter CreateSecret UpdateSecret", ' ', lii_slice(operation, LI_Z)) >= 0;
+    return lii_is_listed("PutParameter CreateSecret UpdateSecret", operation);
 }
 
 static li_status give_response(lii_bridge *b, const char *operation, const cJSON *response, const li_writer *output,

@@ -406,7 +406,7 @@ static const checked_type *find_checked_type(const char *type)
     size_t i;
 
     for (i = 0; i < sizeof checked_types / sizeof *checked_types; i++)
-        if (lii_word_place(checked_types[i].types, ' ', lii_slice(type, LI_Z)) >= 0)
+        if (lii_is_listed(checked_types[i].types, type))
             return &checked_types[i];
     return NULL;
 }
@@ -578,7 +578,7 @@ static void read_grants_of(li_template *t, lii_resource *r)
         read_function_role(t, r);
     else if (strcmp(r->type, "AWS::IAM::Role") == 0)
         read_role(t, r, lii_value(t, r->properties));
-    else if (lii_word_place(identity_policies, ' ', lii_slice(r->type, LI_Z)) >= 0)
+    else if (lii_is_listed(identity_policies, r->type))
         read_identity_policy(t, r, lii_value(t, r->properties));
     else if (strcmp(r->type, "AWS::Lambda::Permission") == 0)
         read_permission(t, lii_value(t, r->properties));

@@ -145,7 +145,7 @@ static const trigger_caller *find_caller(const char *kind)
     size_t i;
 
     for (i = 0; kind && i < sizeof trigger_callers / sizeof *trigger_callers; i++)
-        if (lii_word_place(trigger_callers[i].kinds, ' ', lii_slice(kind, LI_Z)) >= 0)
+        if (lii_is_listed(trigger_callers[i].kinds, kind))
             return &trigger_callers[i];
     return NULL;
 }
@@ -372,7 +372,7 @@ static void need_skipped(li_template *t, lii_node *needs, const lii_resource *r)
     static const char omitted[] =
         "AWS::ApiGateway::Account Custom::LogRetention Custom::S3AutoDeleteObjects Custom::VpcRestrictDefaultSG";
 
-    if (r->is_left_out || lii_is_stack(r->type) || lii_word_place(omitted, ' ', lii_slice(r->type, LI_Z)) >= 0)
+    if (r->is_left_out || lii_is_stack(r->type) || lii_is_listed(omitted, r->type))
         return;
     if (strncmp(r->type, "AWS::SES::", strlen("AWS::SES::")) == 0)
         need_ses(t, needs, r);

@@ -41,7 +41,7 @@ static void check_keys(li_template *t, const lii_node *map, const char *what, co
         lii_node at = { .line = each->key_line ? each->key_line : each->line, .column = each->key_column };
         const char *suggestion;
 
-        if (strncmp(each->key, "Fn::", 4) == 0 || lii_word_place(known, ' ', lii_slice(each->key, LI_Z)) >= 0)
+        if (strncmp(each->key, "Fn::", 4) == 0 || lii_is_listed(known, each->key))
             continue;
         suggestion = lii_mean(t, each->key, known, NULL);
         if (!suggestion[0])

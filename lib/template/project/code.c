@@ -1,6 +1,7 @@
 /* code.c - locates the code of a project's functions and layers: in the folder that the template names, in the output
  * of `sam build`, or among the assets that CDK and the Serverless Framework leave beside the template. */
 #include "base/error.h"
+#include "base/slice.h"
 #include "template/project/project.h"
 
 /* One call of li_project_locate_code. */
@@ -288,15 +289,11 @@ static int is_source_file(const char *path)
 /* Only the server can run such a file, which it bundles. */
 static int is_entry_file(const code_search *search, const char *path)
 {
-    static const char *const extensions[] = { ".ts", ".tsx", ".mts", ".cts", ".jsx" };
     const char *dot = strrchr(path, '.');
 
     if (!dot || !search->is_given || !(search->project->flags & LI_PROJECT_COMMAND_LINE))
         return 0;
-    for (size_t i = 0; i < sizeof extensions / sizeof extensions[0]; i++)
-        if (strcmp(dot, extensions[i]) == 0)
-            return 1;
-    return 0;
+    return lii_is_listed(".ts .tsx .mts .cts .jsx", dot);
 }
 
 /* rest follows the path in the message. */

@@ -2,6 +2,7 @@
  * calls it for its builds, and describe.c for the Node.js package. */
 #include <ctype.h>
 
+#include "base/slice.h"
 #include "template/project/project.h"
 
 enum { ESBUILD_NAME_SIZE = 200 };
@@ -79,15 +80,7 @@ static void name_esbuild_option(const char *property, char out[ESBUILD_NAME_SIZE
 /* `sam build` sets the first three itself, and the next two are not for esbuild. The last two would never end. */
 static int is_passed_to_esbuild(const char *option)
 {
-    static const char *const others[] = {
-        "bundle", "platform", "outdir", "entry-points", "use-npm-ci", "watch", "serve"
-    };
-    size_t i;
-
-    for (i = 0; i < sizeof others / sizeof others[0]; i++)
-        if (strcmp(option, others[i]) == 0)
-            return 0;
-    return 1;
+    return !lii_is_listed("bundle platform outdir entry-points use-npm-ci watch serve", option);
 }
 
 /* The text of the package.json in the folder or above it, for the caller to free, or NULL. */

@@ -342,7 +342,7 @@ void lii_project_add_export(cJSON *list, const cJSON *output)
 
 int lii_project_is_target(const char *call)
 {
-    return lii_word_place("CreateFunction CreateAlias PublishVersion", ' ', lii_slice(call, LI_Z)) >= 0;
+    return lii_is_listed("CreateFunction CreateAlias PublishVersion", call);
 }
 
 void lii_project_add_target(cJSON *list, const char *call, const cJSON *input, const char *id)

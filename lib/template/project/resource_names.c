@@ -179,7 +179,7 @@ static void note_resource(li_project *p, const li_template_call *call)
     const lii_named_stack *stack = p->names->current;
     const char *key = lii_call_key(call);
     cJSON *resource = lii_json_map_add(stack->resources, key);
-    int has_work = lii_word_place(work_calls, ' ', lii_slice(call->name, LI_Z)) >= 0;
+    int has_work = lii_is_listed(work_calls, call->name);
 
     if (!lii_member(resource, "Id")) {
         lii_entry_set(resource, "Id", call->logical_id);
