@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "api/findings.h"
+#include "base/ascii.h"
 
 #define CORS_ALLOW "Access-Control-Allow-"
 
@@ -159,13 +160,8 @@ static int is_simple_header(li_slice name, li_slice value)
 
 static void add_lower_case(lii_buf *out, li_slice text)
 {
-    size_t i;
-
-    for (i = 0; i < text.len; i++) {
-        char c = text.ptr[i];
-
-        lii_buf_add_byte(out, c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c);
-    }
+    for (size_t i = 0; i < text.len; i++)
+        lii_buf_add_byte(out, lii_ascii_to_lower(text.ptr[i]));
 }
 
 /* A browser's request has passed its preflight already, and the preflight itself names the headers. */

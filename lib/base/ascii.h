@@ -29,4 +29,9 @@ static inline char lii_ascii_to_lower(char c)
     return c;
 }
 
+static inline int lii_ascii_is_blank(int c)
+{
+    return c == ' ' || c == '\t';
+}
+
 #endif

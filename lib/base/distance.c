@@ -1,12 +1,8 @@
 /* distance.c - the Levenshtein distance; see distance.h. */
+#include "base/ascii.h"
 #include "base/distance.h"
 
 enum { WORD_MAX = 64 };
-
-static int lower(char c)
-{
-    return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c;
-}
 
 size_t lii_edit_distance(li_slice a, li_slice b)
 {
@@ -21,7 +17,7 @@ size_t lii_edit_distance(li_slice a, li_slice b)
 
         row[0] = i;
         for (k = 1; k <= b.len; k++) {
-            size_t changed = corner + (lower(a.ptr[i - 1]) != lower(b.ptr[k - 1]));
+            size_t changed = corner + (lii_ascii_to_lower(a.ptr[i - 1]) != lii_ascii_to_lower(b.ptr[k - 1]));
 
             corner = row[k];
             row[k] = row[k] < row[k - 1] ? row[k] + 1 : row[k - 1] + 1;

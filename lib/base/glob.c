@@ -1,13 +1,10 @@
 /* glob.c - matches a text against a pattern with wildcards, without recursion. */
+#include "base/ascii.h"
 #include "base/glob.h"
 
 static int is_same_byte(char a, char b, int ignores_case)
 {
-    int is_letter = (a | 0x20) >= 'a' && (a | 0x20) <= 'z';
-
-    if (ignores_case && is_letter)
-        return (a | 0x20) == (b | 0x20);
-    return a == b;
+    return ignores_case ? lii_ascii_to_lower(a) == lii_ascii_to_lower(b) : a == b;
 }
 
 /* After a mismatch, the last * takes one more byte. Earlier ones never have to. */

@@ -1,4 +1,5 @@
 /* percent.c - percent-encoding; see percent.h. */
+#include "base/ascii.h"
 #include "base/percent.h"
 
 void lii_percent_encode(lii_buf *out, li_slice text, const char *plain)
@@ -9,7 +10,7 @@ void lii_percent_encode(lii_buf *out, li_slice text, const char *plain)
     for (i = 0; i < text.len; i++) {
         unsigned char c = (unsigned char)text.ptr[i];
 
-        if ((c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c != 0 && strchr(plain, c))) {
+        if (lii_ascii_is_alnum(c) || (c != 0 && strchr(plain, c))) {
             lii_buf_add_byte(out, (char)(c == ' ' ? '+' : c));
         } else {
             const char escaped[3] = { '%', digits[c >> 4], digits[c & 15] };

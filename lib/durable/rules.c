@@ -1,6 +1,7 @@
 /* rules.c - what may happen in an execution: checkpoints of its function by the table of the service, and timers. */
 #include <stdio.h>
 
+#include "base/ascii.h"
 #include "base/error.h"
 #include "durable/execution.h"
 
@@ -151,11 +152,9 @@ static int is_word(li_slice text, size_t most, const char *others)
 
     for (i = 0; i < text.len; i++) {
         char c = text.ptr[i];
-        int is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-        int is_digit = c >= '0' && c <= '9';
         int is_other = c && strchr(others, c);
 
-        if (!is_letter && !is_digit && !is_other)
+        if (!lii_ascii_is_alnum(c) && !is_other)
             return 0;
     }
     return text.len >= 1 && text.len <= most;

@@ -68,12 +68,7 @@ lii_live *lii_live_begin(lii_durables *r, const li_id *id, const char *parent, l
 
 static li_status check_name(li_slice name, li_error *err)
 {
-    size_t i;
-
-    for (i = 0; i < name.len; i++)
-        if (!strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_", name.ptr[i]) || !name.ptr[i])
-            break;
-    if (name.len >= 1 && name.len <= 64 && i == name.len)
+    if (lii_is_plain(name, 64))
         return LI_OK;
     return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, name.ptr, name.len,
                     "an execution name must have 1 to 64 characters of a-z, A-Z, 0-9, - and _");

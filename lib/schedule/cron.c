@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/slice.h"
 #include "schedule/expression.h"
 
@@ -48,11 +49,6 @@ static char peek(const reader *r)
     return r->at < r->end ? r->e.ptr[r->at] : '\0';
 }
 
-static int is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
 static char upper(char c)
 {
     return (char)(c >= 'a' && c <= 'z' ? c - 'a' + 'A' : c);
@@ -80,7 +76,7 @@ static li_status read_value(reader *r, int32_t *value)
     size_t first = r->at;
     int32_t name;
 
-    if (is_digit(peek(r))) {
+    if (lii_ascii_is_digit(peek(r))) {
         *value = lii_expression_digits(r->e, &r->at, r->end, 4);
         if (*value < r->f->lowest || *value > r->f->highest)
             return wrong(r, first, r->f->right);
@@ -103,7 +99,7 @@ static li_status read_step(reader *r, int32_t *step)
     if (!r->f->may_step)
         return wrong(r, first, "the day-of-week field does not allow steps");
     r->at++;
-    *step = is_digit(peek(r)) ? lii_expression_digits(r->e, &r->at, r->end, 4) : 0;
+    *step = lii_ascii_is_digit(peek(r)) ? lii_expression_digits(r->e, &r->at, r->end, 4) : 0;
     if (*step < 1 || *step > r->f->highest)
         return wrong(r, first + 1, "a step must be between 1 and the highest value of the field");
     return LI_OK;
@@ -196,7 +192,7 @@ static li_status read_days(reader *r, lii_cron_days *days)
             days->rule = LII_LAST_WEEKDAY;
         } else if (peek(r) == '-') {
             r->at++;
-            days->day = is_digit(peek(r)) ? lii_expression_digits(r->e, &r->at, r->end, 2) : 0;
+            days->day = lii_ascii_is_digit(peek(r)) ? lii_expression_digits(r->e, &r->at, r->end, 2) : 0;
             if (days->day < 1 || days->day > 30)
                 return wrong(r, first + 2, "an offset from the last day must be between 1 and 30");
         }
@@ -217,7 +213,7 @@ static li_status read_days(reader *r, lii_cron_days *days)
 static li_status read_weekdays(reader *r, lii_cron_days *days)
 {
     size_t first = r->at;
-    int is_name = !is_digit(peek(r));
+    int is_name = !lii_ascii_is_digit(peek(r));
     li_status status;
 
     if (peek(r) == 'L' && r->at + 1 == r->end) {
@@ -238,7 +234,7 @@ static li_status read_weekdays(reader *r, lii_cron_days *days)
         if (peek(r) == '#') {
             days->rule = LII_NTH_DAY_OF_WEEK;
             first = ++r->at;
-            days->nth = is_digit(peek(r)) ? lii_expression_digits(r->e, &r->at, r->end, 1) : 0;
+            days->nth = lii_ascii_is_digit(peek(r)) ? lii_expression_digits(r->e, &r->at, r->end, 1) : 0;
             if (days->nth < 1 || days->nth > 5)
                 return wrong(r, first, "the week number after # must be between 1 and 5");
             return r->at == r->end ? LI_OK : wrong(r, r->at, "a weekday with #, such as 3#2, cannot be combined with other values");
@@ -249,25 +245,20 @@ static li_status read_weekdays(reader *r, lii_cron_days *days)
     return read_list(r);
 }
 
-static int is_space(char c)
-{
-    return c == ' ' || c == '\t';
-}
-
 /* Where each field begins and ends. Rules of EventBridge pass over a comma behind a whole field (TRG-147). */
 static li_status split(li_slice e, size_t at, size_t end, int is_rule, size_t begins[FIELDS], size_t ends[FIELDS], li_error *err)
 {
     int n = 0;
 
     for (;;) {
-        while (at < end && is_space(e.ptr[at]))
+        while (at < end && lii_ascii_is_blank(e.ptr[at]))
             at++;
         if (at == end)
             break;
         if (n == FIELDS)
             return lii_expression_wrong(e, at, "cron requires six fields: minutes hours day-of-month month day-of-week year", err);
         begins[n] = at;
-        while (at < end && !is_space(e.ptr[at]))
+        while (at < end && !lii_ascii_is_blank(e.ptr[at]))
             at++;
         ends[n] = at - (at - begins[n] > 1 && e.ptr[at - 1] == ',');
         if (ends[n++] < at && !is_rule)

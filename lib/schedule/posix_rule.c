@@ -1,6 +1,7 @@
 /* posix_rule.c - a POSIX TZ string with the extensions of RFC 9636: "EST5EDT,M3.2.0,M11.1.0". */
 #include <string.h>
 
+#include "base/ascii.h"
 #include "schedule/civil.h"
 #include "schedule/zone.h"
 
@@ -22,16 +23,6 @@ static int take(reader *r, char c)
     return 1;
 }
 
-static int is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
-static int is_letter(char c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
-
 /* Three letters or more, or anything of letters, digits and signs between < and >. */
 static int read_name(reader *r)
 {
@@ -39,12 +30,12 @@ static int read_name(reader *r)
 
     if (take(r, '<')) {
         begin = r->at;
-        while (is_letter(peek(r)) || is_digit(peek(r)) || peek(r) == '+' || peek(r) == '-')
+        while (lii_ascii_is_letter(peek(r)) || lii_ascii_is_digit(peek(r)) || peek(r) == '+' || peek(r) == '-')
             r->at++;
         return r->at - begin >= 3 && take(r, '>') ? 0 : -1;
     }
     begin = r->at;
-    while (is_letter(peek(r)))
+    while (lii_ascii_is_letter(peek(r)))
         r->at++;
     return r->at - begin >= 3 ? 0 : -1;
 }
@@ -53,9 +44,9 @@ static int read_number(reader *r, int32_t lowest, int32_t highest, int32_t *numb
 {
     int32_t value = 0;
 
-    if (!is_digit(peek(r)))
+    if (!lii_ascii_is_digit(peek(r)))
         return -1;
-    while (is_digit(peek(r))) {
+    while (lii_ascii_is_digit(peek(r))) {
         value = value * 10 + (*r->at++ - '0');
         if (value > highest)
             return -1;

@@ -2,6 +2,7 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/error.h"
 #include "base/options.h"
 #include "base/os.h"
@@ -33,7 +34,7 @@ typedef struct loading {
 
 static int is_part_byte(char c)
 {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '+' || c == '-';
+    return lii_ascii_is_alnum(c) || c == '_' || c == '+' || c == '-';
 }
 
 /* Parts of letters, digits, _ + -, with / between; and none of the two files that are the machine's own choice. */

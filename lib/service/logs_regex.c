@@ -1,5 +1,6 @@
 /* logs_regex.c - parses the regular expressions of CloudWatch Logs filter patterns into steps for base/regex.h. They have ASCII letters and
  * digits, some punctuation, classes, counts and alternatives, but no groups. */
+#include "base/ascii.h"
 #include "base/percent.h"
 #include "base/regex.h"
 #include "service/logs.h"
@@ -25,7 +26,7 @@ static void *fail(regex *x, const char *what)
 
 static int is_plain(char c)
 {
-    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c != '\0' && strchr(":_#=@/;,-", c));
+    return lii_ascii_is_alnum(c) || (c != '\0' && strchr(":_#=@/;,-", c));
 }
 
 /* Behind a backslash: a class into the set, or one byte, which is given. -1: a class, or wrong. */

@@ -1,6 +1,7 @@
 /* target_input.c - paths into events, and templates with <names> in them. */
 #include "service/target_input.h"
 
+#include "base/ascii.h"
 #include "base/slice.h"
 #include "trigger/services.h"
 
@@ -144,7 +145,7 @@ static int own_name(li_slice name)
 
 static int is_name_byte(char c)
 {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-' || c == '.';
+    return lii_ascii_is_alnum(c) || c == '_' || c == '-' || c == '.';
 }
 
 /* The name of <name> at a <; {NULL, 0}: it is only a <. */

@@ -1,4 +1,5 @@
 /* names.c - function names, partial and whole ARNs, qualifiers: split and checked as the published patterns say. */
+#include "base/ascii.h"
 #include "base/error.h"
 #include "base/format/names.h"
 #include "base/slice.h"
@@ -10,17 +11,7 @@ enum { NAME_MOST = 256, QUALIFIER_MOST = 128, PLAIN_MOST = 64 };
 
 static int is_word(char c)
 {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_';
-}
-
-static int is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
-static int is_lower(char c)
-{
-    return c >= 'a' && c <= 'z';
+    return lii_ascii_is_alnum(c) || c == '-' || c == '_';
 }
 
 static size_t part_len(const char *p, const char *end)
@@ -44,7 +35,7 @@ static int is_region(const char *p, size_t n)
 
     if (starts(p, end, "eusc-"))
         p += 5;
-    if (end - p < 2 || !is_lower(p[0]) || !is_lower(p[1]))
+    if (end - p < 2 || !lii_ascii_is_lower(p[0]) || !lii_ascii_is_lower(p[1]))
         return 0;
     p += 2;
     if (starts(p, end, "-gov-")) {
@@ -52,14 +43,14 @@ static int is_region(const char *p, size_t n)
     } else if (starts(p, end, "-iso")) {
         if (end - p > 4 && p[4] == '-')
             p += 4;
-        else if (end - p > 5 && is_lower(p[4]) && p[5] == '-')
+        else if (end - p > 5 && lii_ascii_is_lower(p[4]) && p[5] == '-')
             p += 5;
     }
-    if (p == end || *p++ != '-' || p == end || !is_lower(*p))
+    if (p == end || *p++ != '-' || p == end || !lii_ascii_is_lower(*p))
         return 0;
-    while (p < end && is_lower(*p))
+    while (p < end && lii_ascii_is_lower(*p))
         p++;
-    return end - p == 2 && p[0] == '-' && is_digit(p[1]);
+    return end - p == 2 && p[0] == '-' && lii_ascii_is_digit(p[1]);
 }
 
 static int is_account(const char *p, size_t n)
@@ -69,7 +60,7 @@ static int is_account(const char *p, size_t n)
     if (n != 12)
         return 0;
     for (i = 0; i < n; i++)
-        if (!is_digit(p[i]))
+        if (!lii_ascii_is_digit(p[i]))
             return 0;
     return 1;
 }
@@ -84,7 +75,7 @@ static size_t arn_prefix(const char *p, const char *end)
     q += 4;
     if (starts(q, end, "aws"))
         while (q < end && *q != ':') {
-            if (!is_word(*q) || is_digit(*q) || *q == '_')
+            if (!is_word(*q) || lii_ascii_is_digit(*q) || *q == '_')
                 return 0;
             q++;
         }

@@ -3,14 +3,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/private.h"
 #include "base/slice.h"
 #include "server/http/http.h"
-
-static int is_blank(char c)
-{
-    return c == ' ' || c == '\t';
-}
 
 /* The body's length is that of the first Content-Length, unless there is a Transfer-Encoding. */
 static void take_length(request *r, li_slice name, const char *value)
@@ -33,7 +29,7 @@ static enum MHD_Result add_header(void *user, enum MHD_ValueKind kind, const cha
         len = 0;
     }
     take_length(r, (li_slice){ name, name_len }, value);
-    while (len > 0 && is_blank(value[len - 1]))
+    while (len > 0 && lii_ascii_is_blank(value[len - 1]))
         len--;
     if (r->n_headers++ < MAX_HEADERS) /* one behind the other */
         *(li_api_header *)request_take(r, sizeof(li_api_header)) =
@@ -74,7 +70,7 @@ static int is_well_formed(const request *r, const char *method, const char *vers
         if (h->name.ptr != next || h->name.len == 0 || (signed char)h->name.ptr[h->name.len - 1] <= ' ' ||
             memchr(h->value.ptr, '\r', h->value.len))
             return 0;
-        for (next = h->value.ptr + h->value.len; is_blank(*next); next++) {
+        for (next = h->value.ptr + h->value.len; lii_ascii_is_blank(*next); next++) {
         }
         next += 2;
     }

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/percent.h"
 #include "server/runtime/runtime.h"
 
@@ -25,11 +26,6 @@ size_t runtime_headers_size(const char *text, size_t len)
     return (size_t)(end - text) + 4;
 }
 
-static int is_blank(char c)
-{
-    return c == ' ' || c == '\t';
-}
-
 /* The lines up to the empty one, which is the last of these bytes. */
 static size_t read_lines(const char *at, const char *last, li_api_header *headers)
 {
@@ -46,12 +42,12 @@ static size_t read_lines(const char *at, const char *last, li_api_header *header
         colon = memchr(at, ':', (size_t)(end - at));
         if (!colon || colon == at)
             return SIZE_MAX;
-        if (is_blank(at[0]) || is_blank(colon[-1]))
+        if (lii_ascii_is_blank(at[0]) || lii_ascii_is_blank(colon[-1]))
             return SIZE_MAX;
         value = colon + 1;
-        while (value < stop && is_blank(*value))
+        while (value < stop && lii_ascii_is_blank(*value))
             value++;
-        while (value < stop && is_blank(stop[-1]))
+        while (value < stop && lii_ascii_is_blank(stop[-1]))
             stop--;
         headers[n].name = (li_slice){ at, (size_t)(colon - at) };
         headers[n].value = (li_slice){ value, (size_t)(stop - value) };

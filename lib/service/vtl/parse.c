@@ -3,6 +3,7 @@
  * White space follows Velocity 1.7. A directive swallows the blanks and the line break that follow it, if nothing else
  * is on the rest of the line. #set also swallows the blanks before it, if they are the only text since the last
  * reference, directive or comment. */
+#include "base/ascii.h"
 #include "base/os.h"
 #include "service/vtl/state.h"
 
@@ -72,16 +73,9 @@ static char peek(const parser *p, size_t ahead)
     return p->c[ahead];
 }
 
-static int is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
 static int is_letter(char c)
 {
-    if (c == '_')
-        return 1;
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+    return c == '_' || lii_ascii_is_letter(c);
 }
 
 /* A word is accepted only as a whole. */
@@ -91,7 +85,7 @@ static int accept(parser *p, const char *token)
 
     if ((size_t)(p->end - p->c) < n || memcmp(p->c, token, n) != 0)
         return 0;
-    if (is_letter(token[n - 1]) && (is_letter(peek(p, n)) || is_digit(peek(p, n))))
+    if (is_letter(token[n - 1]) && (is_letter(peek(p, n)) || lii_ascii_is_digit(peek(p, n))))
         return 0;
     p->c += n;
     return 1;
@@ -136,7 +130,7 @@ static li_slice read_name(parser *p, int has_hyphens)
 
     if (!is_letter(peek(p, 0)))
         return since(p, begin);
-    while (is_letter(peek(p, 0)) || is_digit(peek(p, 0)) || (has_hyphens && peek(p, 0) == '-'))
+    while (is_letter(peek(p, 0)) || lii_ascii_is_digit(peek(p, 0)) || (has_hyphens && peek(p, 0) == '-'))
         p->c++;
     return since(p, begin);
 }
@@ -300,7 +294,7 @@ static node *read_number(parser *p)
     n = 1;
     if (peek(p, 1) == '-' || peek(p, 1) == '+')
         n++;
-    if ((peek(p, 0) == 'e' || peek(p, 0) == 'E') && is_digit(peek(p, n))) {
+    if ((peek(p, 0) == 'e' || peek(p, 0) == 'E') && lii_ascii_is_digit(peek(p, n))) {
         p->c += n;
         skip(p, digits);
     }
@@ -401,7 +395,7 @@ static char read_operator(parser *p, unsigned level)
     size_t i = 0;
 
     skip(p, " \t\r\n");
-    if (peek(p, 0) == '-' && is_digit(peek(p, 1)))
+    if (peek(p, 0) == '-' && lii_ascii_is_digit(peek(p, 1)))
         expected(p, "a space after the minus sign");
     while (operators[level][i].op && !accept(p, operators[level][i].token))
         i++;
