@@ -37,14 +37,6 @@ static void add_hash(lii_buf *out, const char *data, size_t len)
     add_hex(out, hash);
 }
 
-static int by_text(const void *a, const void *b)
-{
-    const char *const *x = a;
-    const char *const *y = b;
-
-    return strcmp(*x, *y);
-}
-
 /* A pair decoded and escaped again, so that it does not matter how a client escapes. Between name and value is what
  * sorts before all signs of a name: of two names of which one begins with the other, the short one comes first. */
 enum { BETWEEN = 1 };
@@ -105,7 +97,7 @@ static void add_query(lii_buf *out, li_slice query)
             len++;
         query = lii_slice(query.ptr + len, query.len - len);
     }
-    qsort(pairs, n, sizeof *pairs, by_text);
+    qsort(pairs, n, sizeof *pairs, lii_compare_texts);
     for (i = 0; i < n; i++) {
         *strchr(pairs[i], BETWEEN) = '=';
         if (i > 0)

@@ -83,3 +83,31 @@ int lii_is_listed(const char *list, const char *word)
 {
     return lii_word_place(list, ' ', lii_slice(word, LI_Z)) >= 0;
 }
+
+li_slice lii_slice_append(char **at, li_slice text)
+{
+    li_slice copy = { *at, text.len };
+
+    if (text.len > 0)
+        memcpy(*at, text.ptr, text.len);
+    *at += text.len;
+    return copy;
+}
+
+li_slice lii_slice_append_z(char **at, li_slice text)
+{
+    li_slice copy = lii_slice_append(at, text);
+
+    *(*at)++ = '\0';
+    return copy;
+}
+
+void lii_slice_copy(char *out, size_t out_size, li_slice text)
+{
+    lii_slice_append_z(&out, lii_piece(text.ptr, text.len < out_size ? text.len : out_size - 1));
+}
+
+int lii_compare_texts(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}

@@ -77,6 +77,13 @@ int lii_is_digits(li_slice text);                       /* one or more */
 int lii_is_fifo_name(li_slice name);                    /* of a queue or topic, or its ARN or URL */
 int lii_is_plain(li_slice text, size_t most);    /* 1 to so many of a-z, A-Z, 0-9, - and _, as most names are */
 
+/* Copies text to *at, and advances that. The second adds a NUL, which is not part of the result. */
+li_slice lii_slice_append(char **at, li_slice text);
+li_slice lii_slice_append_z(char **at, li_slice text);
+/* Copies text into a C string, and cuts it to fit. */
+void lii_slice_copy(char *out, size_t out_size, li_slice text);
+int lii_compare_texts(const void *a, const void *b); /* for qsort, in an array of pointers to C strings */
+
 /* A slice of a literal. */
 #define LII_S(literal) lii_piece((literal), sizeof(literal) - 1)
 

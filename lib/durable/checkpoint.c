@@ -322,7 +322,7 @@ li_status li_durable_checkpoint(li_engine *engine, const char *arn, size_t arn_l
         /* a turn that only polls waits for time to pass: a virtual clock need not stand still for it (DUR-63) */
         li_invocation_hold_clock(l->invocation, r.n > 0 || l->x.news != NULL);
         l->answered_token = l->token++;
-        lii_head_text(l->client_token, CLIENT_TOKEN_MOST + 1, client_token);
+        lii_slice_copy(l->client_token, CLIENT_TOKEN_MOST + 1, client_token);
         write_answer(l);
         status = l->answer.status;
         for (i = 0; i < r.n; i++) /* a function that goes on in other branches is not waited for */
@@ -361,7 +361,7 @@ li_status li_durable_state(li_engine *engine, const char *arn, size_t arn_len, l
         return status;
     marker = lii_measured(marker);
     if (marker.ptr)
-        lii_head_text(given, MARKER_DIGITS + 1, marker);
+        lii_slice_copy(given, MARKER_DIGITS + 1, marker);
     at = strtoull(given, NULL, 10);
     status = check_token(l, lii_measured(token), err);
     lii_buf_init(&out, l->registry->allocator);

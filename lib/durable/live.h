@@ -211,8 +211,7 @@ li_status lii_live_commit(lii_live *live, lii_events *events, li_error *err);
 li_status lii_live_note(lii_live *live, lii_events *events, li_error *err);
 li_status lii_live_add(lii_live *live, const li_durable_event *event, li_error *err); /* the same with one */
 li_status lii_name_find(lii_durables *r, const lii_head *head, li_id *id);
-int lii_head_read(li_slice row, lii_head *head);           /* -1: it is damaged */
-void lii_head_text(char *out, size_t size, li_slice text); /* as much of it as has room, for a text of a head */
+int lii_head_read(li_slice row, lii_head *head); /* -1: it is damaged */
 /* 0: it does not, or is damaged; function lies in the row */
 int lii_head_runs(li_slice row, li_slice *function, int32_t *pause, int32_t *awaits_others);
 li_status lii_head_version(li_engine *engine, const li_id *id, char version[24]); /* for lii_turns */

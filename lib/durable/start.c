@@ -37,10 +37,10 @@ lii_live *lii_live_begin(lii_durables *r, const li_id *id, const char *parent, l
     memset(&head, 0, sizeof head);
     head.timeout_s = LII_WAIT_MOST_S;
     head.retention_days = RETENTION_DAYS;
-    lii_head_text(head.function, sizeof head.function, function);
-    lii_head_text(head.version, sizeof head.version, version);
-    lii_head_text(head.name, sizeof head.name, name);
-    lii_head_text(head.parent, sizeof head.parent, lii_slice(parent, LI_Z));
+    lii_slice_copy(head.function, sizeof head.function, function);
+    lii_slice_copy(head.version, sizeof head.version, version);
+    lii_slice_copy(head.name, sizeof head.name, name);
+    lii_slice_copy(head.parent, sizeof head.parent, lii_slice(parent, LI_Z));
     *status = li_function_get_attributes(r->engine, head.function, LI_Z, head.version, LI_Z, take_config, &head, err);
     if (*status != LI_OK)
         return NULL;
@@ -270,7 +270,7 @@ li_status lii_durable_begin(lii_durables *r, const li_id *id, const char *parent
     memset(&head, 0, sizeof head);
     memcpy(head.function, info.name, sizeof head.function);
     memcpy(head.version, info.full_version, sizeof info.full_version);
-    lii_head_text(head.name, sizeof head.name, name);
+    lii_slice_copy(head.name, sizeof head.name, name);
     if (!name.ptr)
         return begin(r, id, parent, &head, payload, o, arn, err);
     pthread_mutex_lock(&r->starting);

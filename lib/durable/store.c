@@ -22,15 +22,6 @@ static void head_write(lii_buf *out, const lii_head *h, li_slice events)
     lii_event_row_write(out, &e);
 }
 
-void lii_head_text(char *out, size_t size, li_slice text)
-{
-    size_t len = text.len < size ? text.len : size - 1;
-
-    if (len > 0)
-        memcpy(out, text.ptr, len);
-    out[len] = '\0';
-}
-
 /* events: its first, which are a row of their own when there are none here. */
 static int read_head(li_slice row, lii_head *h, li_slice *events)
 {
@@ -47,10 +38,10 @@ static int read_head(li_slice row, lii_head *h, li_slice *events)
     h->retention_days = e.heartbeat_s;
     h->awaits_others = e.flags & 1;
     h->pause = (int32_t)(e.flags >> 1) & 3;
-    lii_head_text(h->function, sizeof h->function, e.id);
-    lii_head_text(h->version, sizeof h->version, e.version);
-    lii_head_text(h->name, sizeof h->name, e.name);
-    lii_head_text(h->parent, sizeof h->parent, e.parent_id);
+    lii_slice_copy(h->function, sizeof h->function, e.id);
+    lii_slice_copy(h->version, sizeof h->version, e.version);
+    lii_slice_copy(h->name, sizeof h->name, e.name);
+    lii_slice_copy(h->parent, sizeof h->parent, e.parent_id);
     return 0;
 }
 

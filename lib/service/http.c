@@ -20,18 +20,6 @@ li_slice lii_http_header(const lii_http *h, const char *name)
 
 /* ---- one block for everything */
 
-static li_slice put(char **to, li_slice text)
-{
-    li_slice copy;
-
-    copy.ptr = *to;
-    copy.len = text.len;
-    if (text.len > 0)
-        memcpy(*to, text.ptr, text.len);
-    *to += text.len;
-    return copy;
-}
-
 static size_t count_parameters(li_slice query)
 {
     size_t i, n = query.len > 0;
@@ -125,25 +113,25 @@ li_status lii_http_keep(lii_occurrence *o, const li_http_occurrence *given, li_e
     h->headers = (lii_pair *)(void *)((char *)h + texts);
     h->parameters = h->headers + g.n_headers;
     to = h->texts;
-    h->method = put(&to, g.method);
+    h->method = lii_slice_append(&to, g.method);
     for (i = 0; i < h->method.len; i++)
         if (h->texts[i] >= 'a' && h->texts[i] <= 'z')
             h->texts[i] = (char)(h->texts[i] - 32);
-    h->path = put(&to, lii_slice(g.target.ptr, mark ? (size_t)(mark - g.target.ptr) : g.target.len));
+    h->path = lii_slice_append(&to, lii_slice(g.target.ptr, mark ? (size_t)(mark - g.target.ptr) : g.target.len));
     if (mark)
-        h->query = put(&to, lii_slice(mark + 1, g.target.len - h->path.len - 1));
-    h->body = put(&to, g.body);
-    h->source_ip = put(&to, g.source_ip);
-    h->protocol = put(&to, g.protocol);
-    h->scheme = put(&to, g.scheme);
-    h->api = put(&to, g.api_id);
-    h->stage = put(&to, g.stage);
-    h->group = put(&to, g.target_group);
-    h->caller = put(&to, g.caller);
+        h->query = lii_slice_append(&to, lii_slice(mark + 1, g.target.len - h->path.len - 1));
+    h->body = lii_slice_append(&to, g.body);
+    h->source_ip = lii_slice_append(&to, g.source_ip);
+    h->protocol = lii_slice_append(&to, g.protocol);
+    h->scheme = lii_slice_append(&to, g.scheme);
+    h->api = lii_slice_append(&to, g.api_id);
+    h->stage = lii_slice_append(&to, g.stage);
+    h->group = lii_slice_append(&to, g.target_group);
+    h->caller = lii_slice_append(&to, g.caller);
     h->port = g.port;
     for (i = 0; i < g.n_headers; i++) {
-        h->headers[i].name = put(&to, lii_measured(g.headers[i].name));
-        h->headers[i].value = put(&to, lii_measured(g.headers[i].value));
+        h->headers[i].name = lii_slice_append(&to, lii_measured(g.headers[i].name));
+        h->headers[i].value = lii_slice_append(&to, lii_measured(g.headers[i].value));
     }
     h->n_headers = g.n_headers;
     if (mark)

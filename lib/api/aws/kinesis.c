@@ -302,11 +302,6 @@ static void collect(void *list, const li_local_stream_info *info)
         lii_buf_add(list, &info->name, sizeof info->name);
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* A NextToken is the name of the last stream of the page before. */
 static void list_streams(const lii_aws_call *call, const cJSON *body)
 {
@@ -326,7 +321,7 @@ static void list_streams(const lii_aws_call *call, const cJSON *body)
     names = (const char **)(void *)list.data;
     n = list.len / sizeof *names;
     if (n > 0)
-        qsort(names, n, sizeof *names, by_name);
+        qsort(names, n, sizeof *names, lii_compare_texts);
     lii_reply_list(call->request, &w, "StreamNames");
     for (i = 0; i < n && left > 0; i++)
         if (strcmp(names[i], after) > 0) {

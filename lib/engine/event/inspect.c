@@ -198,17 +198,6 @@ typedef struct job_list {
     li_status status;
 } job_list;
 
-static li_slice append_bytes(char **end, li_slice bytes)
-{
-    li_slice copy = lii_piece(*end, bytes.len);
-
-    if (bytes.len > 0)
-        memcpy(*end, bytes.ptr, bytes.len);
-    (*end)[bytes.len] = '\0';
-    *end += bytes.len + 1;
-    return copy;
-}
-
 static void add_job(job_list *list, li_job job)
 {
     const char **texts[] = { &job.function, &job.qualifier, &job.error_type, &job.error_message };
@@ -229,9 +218,9 @@ static void add_job(job_list *list, li_job job)
     }
     end = copy->bytes;
     for (size_t i = 0; i < N_TEXTS; i++)
-        *texts[i] = append_bytes(&end, lii_slice(*texts[i], LI_Z)).ptr;
-    job.unique_key = append_bytes(&end, job.unique_key);
-    job.payload = append_bytes(&end, job.payload);
+        *texts[i] = lii_slice_append_z(&end, lii_slice(*texts[i], LI_Z)).ptr;
+    job.unique_key = lii_slice_append_z(&end, job.unique_key);
+    job.payload = lii_slice_append_z(&end, job.payload);
     job.size = sizeof job;
     copy->job = job;
     LII_LIST_ADD(list->first, list->last, copy);

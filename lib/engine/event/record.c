@@ -129,10 +129,7 @@ void lii_record_error_message(const lii_ending *e, char *out, size_t out_size)
 
     out[0] = '\0';
     if (e->error_message) {
-        len = strlen(e->error_message);
-        len = len < out_size ? len : out_size - 1;
-        memcpy(out, e->error_message, len);
-        out[len] = '\0';
+        lii_slice_copy(out, out_size, lii_slice(e->error_message, LI_Z));
         return;
     }
     if (!e->has_response)

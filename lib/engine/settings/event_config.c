@@ -176,9 +176,7 @@ static li_status copy_target(char *out, size_t out_size, li_slice given, const c
     if (given.len >= out_size)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_DESTINATION_ARN, member, "%s must have at most %zu bytes", member,
                          out_size - 1);
-    if (given.len > 0)
-        memcpy(out, given.ptr, given.len);
-    out[given.len] = '\0';
+    lii_slice_copy(out, out_size, given);
     return LI_OK;
 }
 

@@ -33,9 +33,7 @@ li_status lii_read_text(char *out, size_t out_size, li_slice text, int32_t detai
     if (text.len >= out_size)
         return lii_error(err, LI_E_VALIDATION, detail, what, "%s must have at most %zu bytes, but has %zu", what, out_size - 1,
                          text.len);
-    if (text.len > 0)
-        memcpy(out, text.ptr, text.len);
-    out[text.len] = '\0';
+    lii_slice_copy(out, out_size, text);
     return LI_OK;
 }
 

@@ -26,16 +26,7 @@ static size_t size_of_record(const li_batch_record *r)
 
 static inline li_slice copy_slice(char **at, li_slice text)
 {
-    char *to = *at;
-    size_t len;
-
-    if (!text.ptr)
-        return (li_slice){ NULL, 0 };
-    len = lii_len(text.ptr, text.len);
-    memcpy(to, text.ptr, len);
-    to[len] = '\0';
-    *at += len + 1;
-    return (li_slice){ to, len };
+    return text.ptr ? lii_slice_append_z(at, lii_measured(text)) : lii_piece(NULL, 0);
 }
 
 static void write_copy(lii_record_copy *copy, const li_batch_record *r, li_slice identifier, li_slice properties)

@@ -135,16 +135,6 @@ static void send_held(proxies_job *job)
     free(h);
 }
 
-static li_slice copy_text(char **to, li_slice text)
-{
-    li_slice copy = { *to, lii_measured(text).len };
-
-    if (copy.len > 0)
-        memcpy(*to, text.ptr, copy.len);
-    *to += copy.len;
-    return copy;
-}
-
 /* Returns NULL if memory ran out. */
 static held_request *copy_request(const li_api_request *from)
 {
@@ -160,14 +150,14 @@ static held_request *copy_request(const li_api_request *from)
         return NULL;
     texts = (char *)(h->headers + from->n_headers);
     h->request.size = sizeof h->request;
-    h->request.method = copy_text(&texts, from->method);
-    h->request.target = copy_text(&texts, from->target);
-    h->request.body = copy_text(&texts, from->body);
+    h->request.method = lii_slice_append(&texts, lii_measured(from->method));
+    h->request.target = lii_slice_append(&texts, lii_measured(from->target));
+    h->request.body = lii_slice_append(&texts, lii_measured(from->body));
     h->request.headers = h->headers;
     h->request.n_headers = from->n_headers;
     for (i = 0; i < from->n_headers; i++) {
-        h->headers[i].name = copy_text(&texts, from->headers[i].name);
-        h->headers[i].value = copy_text(&texts, from->headers[i].value);
+        h->headers[i].name = lii_slice_append(&texts, lii_measured(from->headers[i].name));
+        h->headers[i].value = lii_slice_append(&texts, lii_measured(from->headers[i].value));
     }
     return h;
 }

@@ -16,10 +16,7 @@ typedef struct code_search {
 
 static void put_text(char *out, size_t size, const char *text)
 {
-    size_t len = strlen(text) < size ? strlen(text) : size - 1;
-
-    memcpy(out, text, len);
-    out[len] = '\0';
+    lii_slice_copy(out, size, lii_slice(text, LI_Z));
 }
 
 static void note_code_problem(li_project *p, lii_diagnostic_code code, const char *subject, const char *effect,

@@ -1,6 +1,7 @@
 /* find.c - finds the templates of a project: one file, or the stacks in the output folder of CDK or the Serverless
  * Framework. project.c calls it. */
 #include "base/os.h"
+#include "base/slice.h"
 #include "json/scan.h"
 #include "template/project/project.h"
 
@@ -93,11 +94,6 @@ static void add_cdk_stacks(li_project *p, const char *folder, const cJSON *manif
     lii_json_map_free(search.listed);
 }
 
-static int compare_paths(const void *a, const void *b)
-{
-    return strcmp(*(void *const *)a, *(void *const *)b);
-}
-
 /* The stacks of each Stage of a CDK app are in a folder of their own. Stages are usually copies of one application, so
  * the user has to choose. Returns whether there are any. */
 static int report_stages(li_project *p, const char *folder, const cJSON *manifest, int is_error)
@@ -132,7 +128,7 @@ static int add_output(li_project *p, const char *folder)
     manifest = read_manifest(p, folder);
     add_cdk_stacks(p, folder, manifest);
     if (p->paths.n > first + 1)
-        qsort((void *)(p->paths.items + first), p->paths.n - first, sizeof *p->paths.items, compare_paths);
+        qsort((void *)(p->paths.items + first), p->paths.n - first, sizeof *p->paths.items, lii_compare_texts);
     p->root->is_assembly = p->paths.n > first;
     has_stages = report_stages(p, folder, manifest, !p->root->is_assembly);
     cJSON_Delete(manifest);

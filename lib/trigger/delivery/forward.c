@@ -56,17 +56,6 @@ typedef struct forwarding {
     li_record_attribute attributes[]; /* followed by all texts */
 } forwarding;
 
-static li_slice copy_text(char **at, li_slice text)
-{
-    li_slice copy = { *at, text.len };
-
-    if (text.len > 0)
-        memcpy(*at, text.ptr, text.len);
-    (*at)[text.len] = '\0';
-    *at += text.len + 1;
-    return copy;
-}
-
 size_t lii_message_size(const li_record *m)
 {
     size_t size = m->target.len + m->body.len + m->trace.len + m->group.len + m->deduplication_id.len + 5;
@@ -81,17 +70,17 @@ void lii_message_copy(li_record *copy, li_record_attribute *memory, const li_rec
 {
     char *at = (char *)(memory + m->n_attributes);
 
-    copy->target = copy_text(&at, m->target);
-    copy->body = copy_text(&at, m->body);
-    copy->trace = copy_text(&at, m->trace);
-    copy->group = copy_text(&at, m->group);
-    copy->deduplication_id = copy_text(&at, m->deduplication_id);
+    copy->target = lii_slice_append_z(&at, m->target);
+    copy->body = lii_slice_append_z(&at, m->body);
+    copy->trace = lii_slice_append_z(&at, m->trace);
+    copy->group = lii_slice_append_z(&at, m->group);
+    copy->deduplication_id = lii_slice_append_z(&at, m->deduplication_id);
     copy->attributes = memory;
     copy->n_attributes = m->n_attributes;
     for (size_t i = 0; i < m->n_attributes; i++) {
-        memory[i].name = copy_text(&at, m->attributes[i].name);
-        memory[i].type = copy_text(&at, m->attributes[i].type);
-        memory[i].value = copy_text(&at, m->attributes[i].value);
+        memory[i].name = lii_slice_append_z(&at, m->attributes[i].name);
+        memory[i].type = lii_slice_append_z(&at, m->attributes[i].type);
+        memory[i].value = lii_slice_append_z(&at, m->attributes[i].value);
     }
 }
 

@@ -138,14 +138,7 @@ void lii_statement_write(li_engine *engine, const char *name, const li_permissio
 
 static li_slice put_text(char **to, li_slice text)
 {
-    li_slice copy = { NULL, 0 };
-
-    if (!text.ptr)
-        return copy;
-    memcpy(*to, text.ptr, text.len);
-    copy = lii_slice(*to, text.len);
-    *to += text.len;
-    return copy;
+    return text.ptr ? lii_slice_append(to, text) : lii_piece(NULL, 0);
 }
 
 lii_statement *lii_statement_new(const li_allocator *allocator, const li_permission *given, li_slice json)
