@@ -4,29 +4,24 @@
 #include <string.h>
 
 #include "base/crc.h"
+#include "base/number.h"
 
 /* The comment of a private entry. */
 static const char PRIVATE_MARK[] = "lambdainvoke: private";
 
 enum { LOCAL_HEADER_SIZE = 30, CENTRAL_HEADER_SIZE = 46, END_RECORD_SIZE = 22 };
 
-static void add_little_endian(lii_buf *to, size_t number, int n_bytes)
-{
-    for (; n_bytes > 0; n_bytes--, number >>= 8)
-        lii_buf_add_byte(to, (char)(number & 255));
-}
-
 /* The fields that the local and the central header share: version, no compression, date, CRC, sizes and the length of
  * the name. */
 static void add_file_header(lii_buf *to, uint32_t crc, size_t len, size_t name_len)
 {
-    add_little_endian(to, 20, 2);
-    add_little_endian(to, 0, 4);
-    add_little_endian(to, 0x00210000, 4);
-    add_little_endian(to, crc, 4);
-    add_little_endian(to, len, 4);
-    add_little_endian(to, len, 4);
-    add_little_endian(to, name_len, 4);
+    lii_buf_add_le(to, 20, 2);
+    lii_buf_add_le(to, 0, 4);
+    lii_buf_add_le(to, 0x00210000, 4);
+    lii_buf_add_le(to, crc, 4);
+    lii_buf_add_le(to, len, 4);
+    lii_buf_add_le(to, len, 4);
+    lii_buf_add_le(to, name_len, 4);
 }
 
 void lii_zip_init(lii_zip *zip, const li_allocator *allocator)
@@ -42,16 +37,16 @@ static void add_zip_entry(lii_zip *zip, li_slice name, li_slice content, unsigne
     const char *comment = zip->is_private ? PRIVATE_MARK : "";
     uint32_t crc = lii_crc32(content.ptr, content.len);
 
-    add_little_endian(&zip->directory, 0x02014b50, 4);
-    add_little_endian(&zip->directory, 0x0314, 2); /* made on Unix */
+    lii_buf_add_le(&zip->directory, 0x02014b50, 4);
+    lii_buf_add_le(&zip->directory, 0x0314, 2); /* made on Unix */
     add_file_header(&zip->directory, crc, content.len, name.len);
-    add_little_endian(&zip->directory, strlen(comment), 6);
-    add_little_endian(&zip->directory, mode << 16, 4);
-    add_little_endian(&zip->directory, zip->out.len, 4);
+    lii_buf_add_le(&zip->directory, strlen(comment), 6);
+    lii_buf_add_le(&zip->directory, mode << 16, 4);
+    lii_buf_add_le(&zip->directory, zip->out.len, 4);
     lii_buf_add(&zip->directory, name.ptr, name.len);
     lii_buf_add_z(&zip->directory, comment);
 
-    add_little_endian(&zip->out, 0x04034b50, 4);
+    lii_buf_add_le(&zip->out, 0x04034b50, 4);
     add_file_header(&zip->out, crc, content.len, name.len);
     lii_buf_add(&zip->out, name.ptr, name.len);
     lii_buf_add(&zip->out, content.ptr, content.len);
@@ -80,26 +75,22 @@ li_status lii_zip_end(lii_zip *zip, const char *comment)
     if (zip->n_files >= UINT16_MAX || start >= UINT32_MAX)
         return LI_E_TOO_LARGE;
     lii_buf_add(&zip->out, zip->directory.data, zip->directory.len);
-    add_little_endian(&zip->out, 0x06054b50, 4);
-    add_little_endian(&zip->out, 0, 4);
-    add_little_endian(&zip->out, zip->n_files, 2);
-    add_little_endian(&zip->out, zip->n_files, 2);
-    add_little_endian(&zip->out, zip->directory.len, 4);
-    add_little_endian(&zip->out, start, 4);
-    add_little_endian(&zip->out, strlen(comment), 2);
+    lii_buf_add_le(&zip->out, 0x06054b50, 4);
+    lii_buf_add_le(&zip->out, 0, 4);
+    lii_buf_add_le(&zip->out, zip->n_files, 2);
+    lii_buf_add_le(&zip->out, zip->n_files, 2);
+    lii_buf_add_le(&zip->out, zip->directory.len, 4);
+    lii_buf_add_le(&zip->out, start, 4);
+    lii_buf_add_le(&zip->out, strlen(comment), 2);
     lii_buf_add_z(&zip->out, comment);
     return zip->directory.status == LI_OK ? zip->out.status : zip->directory.status;
 }
 
 /* ---- reading such an archive */
 
-static size_t read_little_endian(const char *bytes, int n_bytes)
+static size_t read_little_endian(const char *bytes, size_t n_bytes)
 {
-    size_t number = 0;
-
-    while (n_bytes-- > 0)
-        number = number << 8 | (unsigned char)bytes[n_bytes];
-    return number;
+    return (size_t)lii_read_le(bytes, n_bytes);
 }
 
 /* The offset of the central directory, or archive.len if there is none. */

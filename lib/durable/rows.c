@@ -4,6 +4,7 @@
  * comes next joins it; but where other hosts add to the same history, rows that are there stay as they are. A short
  * first row is a part of the head, so that an execution that sleeps is one row: whoever opens the file pays for
  * each. */
+#include "base/number.h"
 #include "durable/live.h"
 
 /* In front of the events of a row, each behind its length. Rows of older builds are one event, and begin with its
@@ -23,16 +24,6 @@ void lii_row_suffix(uint32_t n, char key[4])
 
     for (i = 3; i >= 0; i--, n >>= 8)
         key[i] = (char)(n & 255);
-}
-
-static uint32_t read_length(const char *at)
-{
-    uint32_t n = 0;
-    int i;
-
-    for (i = 0; i < 4; i++)
-        n = n << 8 | (unsigned char)at[i];
-    return n;
 }
 
 static void add(lii_buf *out, li_slice event)
@@ -103,7 +94,7 @@ li_status lii_row_read(lii_execution *x, li_slice row)
     else
         for (at = 1; status == LI_OK && at < row.len; at += len) {
             if (row.len - at >= 4)
-                len = read_length(row.ptr + at);
+                len = (uint32_t)lii_read_be(row.ptr + at, 4);
             else
                 len = row.len;
             at += 4;

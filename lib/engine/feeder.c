@@ -7,6 +7,7 @@
  * by retries at growing intervals. Writes may also have nothing to do with us, so polls that find nothing have a budget. */
 #include "engine/feeder.h"
 
+#include "base/number.h"
 #include "base/private.h"
 #include "engine/base/timers.h"
 
@@ -34,20 +35,10 @@ typedef struct feeding {
     } locked;
 } feeding;
 
-static uint64_t earlier_of(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t later_of(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* This cannot fail, because the timer is running or set. */
 static void schedule_locked(feeding *f, uint64_t due_ns)
 {
-    f->locked.due_ns = later_of(due_ns, f->locked.earliest_ns);
+    f->locked.due_ns = lii_max(due_ns, f->locked.earliest_ns);
     lii_timer_set_locked(f->engine, &f->timer, f->locked.due_ns);
 }
 
@@ -61,7 +52,7 @@ static void note_change(feeding *f)
     pthread_mutex_lock(&f->engine->lock);
     f->locked.has_changed = 1;
     f->engine->locked.outbox.has_changed = 1;
-    if (f->timer.node.place != 0 && f->locked.due_ns > later_of(now_ns, f->locked.earliest_ns)) {
+    if (f->timer.node.place != 0 && f->locked.due_ns > lii_max(now_ns, f->locked.earliest_ns)) {
         schedule_locked(f, now_ns);
         pthread_cond_broadcast(&f->engine->changed); /* li_next waits for this in a driven engine */
     }
@@ -113,9 +104,9 @@ static uint64_t charge_poll(feeding *f, int32_t result, uint64_t began_ns, uint6
         f->paid_ns = 0;
         return now_ns;
     }
-    f->paid_ns = later_of(f->paid_ns, now_ns) + EMPTY_POLL_COST_NS + 4 * (now_ns - began_ns);
-    f->paid_ns = earlier_of(f->paid_ns, now_ns + BUDGET_NS + POLL_NS);
-    return later_of(f->paid_ns, now_ns + BUDGET_NS) - BUDGET_NS;
+    f->paid_ns = lii_max(f->paid_ns, now_ns) + EMPTY_POLL_COST_NS + 4 * (now_ns - began_ns);
+    f->paid_ns = lii_min(f->paid_ns, now_ns + BUDGET_NS + POLL_NS);
+    return lii_max(f->paid_ns, now_ns + BUDGET_NS) - BUDGET_NS;
 }
 
 /* A loop that only sleeps until li_engine_next_deadline does not notice that the timer has moved. */

@@ -1,4 +1,5 @@
 /* batches.c - the poller's mode for an ordinary mapping, which invokes its function with batches. */
+#include "base/number.h"
 #include "mapping/poller.h"
 
 static uint64_t batch_hold_ms(const lii_poller *p)
@@ -21,11 +22,6 @@ static void end_batches(lii_poller *p, uint64_t now_ms)
     }
 }
 
-static uint64_t earlier_of(uint64_t one_ms, uint64_t other_ms)
-{
-    return one_ms < other_ms ? one_ms : other_ms;
-}
-
 /* Carries out the plan's actions, but starts no more batches than the workers can take. */
 static uint64_t carry_out_for_workers(lii_poller *p, uint64_t now_ms)
 {
@@ -34,7 +30,7 @@ static uint64_t carry_out_for_workers(lii_poller *p, uint64_t now_ms)
     if (lii_busy_applies(p)) {
         lii_busy_begin_turn(p, now_ms);
         due_ms = lii_poller_carry_out(p, now_ms);
-        return earlier_of(due_ms, lii_busy_end_turn(p, now_ms));
+        return lii_min(due_ms, lii_busy_end_turn(p, now_ms));
     }
     p->plan.n_startable = lii_queued_room(p);
     due_ms = lii_poller_carry_out(p, now_ms);
@@ -52,7 +48,7 @@ static uint64_t run_batches(lii_poller *p, int can_run, uint64_t now_ms)
     lii_marks_look(p, now_ms);
     lii_hold_extend(p, now_ms);
     due_ms = carry_out_for_workers(p, now_ms);
-    return earlier_of(due_ms, earlier_of(lii_marks_due_ms(p), lii_hold_due_ms(p)));
+    return lii_min(due_ms, lii_min(lii_marks_due_ms(p), lii_hold_due_ms(p)));
 }
 
 static void act_on_batch(lii_poller *p, const lii_action *a, uint64_t now_ms)

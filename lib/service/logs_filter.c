@@ -1,6 +1,7 @@
 /* logs_filter.c - filter patterns: terms, JSON selectors, space-delimited fields (TRG-70). The pattern is read anew for each
  * message; nothing is compiled, nothing is allocated, brackets nest up to a limit. */
 #include "base/crc.h"
+#include "base/number.h"
 #include "base/os.h"
 #include "service/logs.h"
 #include "service/number.h"
@@ -453,12 +454,6 @@ int32_t li_log_filter_matches(const char *pattern, size_t pattern_len, const cha
 
 /* ---- gzip */
 
-static void add_le(lii_buf *out, uint32_t number, int bytes)
-{
-    for (; bytes > 0; bytes--, number >>= 8)
-        lii_buf_add_byte(out, (char)(number & 0xFF));
-}
-
 void lii_gzip_stored(lii_buf *out, const char *data, size_t len)
 {
     static const char head[] = { 0x1f, (char)0x8b, 8, 0, 0, 0, 0, 0, 0, (char)0xff };
@@ -469,11 +464,11 @@ void lii_gzip_stored(lii_buf *out, const char *data, size_t len)
         size_t n = len - at > 65535 ? 65535 : len - at;
 
         lii_buf_add_byte(out, at + n == len);
-        add_le(out, (uint32_t)n, 2);
-        add_le(out, (uint32_t)~n & 0xFFFF, 2);
+        lii_buf_add_le(out, (uint32_t)n, 2);
+        lii_buf_add_le(out, (uint32_t)~n & 0xFFFF, 2);
         lii_buf_add(out, data + at, n);
         at += n;
     } while (at < len);
-    add_le(out, lii_crc32(data, len), 4);
-    add_le(out, (uint32_t)len, 4);
+    lii_buf_add_le(out, lii_crc32(data, len), 4);
+    lii_buf_add_le(out, (uint32_t)len, 4);
 }

@@ -8,6 +8,7 @@
 #include "api/aws/sqs.h"
 #include "base/base64.h"
 #include "base/md5.h"
+#include "base/number.h"
 
 enum { ATTRIBUTES_MAX = 10 };
 enum { TRANSPORT_STRING = 1, TRANSPORT_BINARY = 2 }; /* the type of a value in the digest of message attributes */
@@ -26,9 +27,7 @@ void lii_sqs_write_md5(lii_json_writer *w, const char *name, li_slice data)
 
 static void add_part(lii_buf *out, li_slice part)
 {
-    const char length[4] = { (char)(part.len >> 24), (char)(part.len >> 16), (char)(part.len >> 8), (char)part.len };
-
-    lii_buf_add(out, length, sizeof length);
+    lii_buf_add_be(out, part.len, 4);
     lii_buf_add(out, part.ptr, part.len);
 }
 

@@ -1,13 +1,7 @@
 /* eventstream.c - messages of application/vnd.amazon.eventstream: prelude, headers, payload, and two checksums (INV-162, 163). */
 #include "api/request.h"
 #include "base/crc.h"
-
-static void add_u32(lii_buf *out, uint32_t v)
-{
-    char bytes[4] = { (char)(v >> 24), (char)(v >> 16), (char)(v >> 8), (char)v };
-
-    lii_buf_add(out, bytes, sizeof bytes);
-}
+#include "base/number.h"
 
 enum { TYPE_STRING = 7, PRELUDE = 8, AROUND = 16 };
 
@@ -23,8 +17,7 @@ static void add_header(lii_buf *out, const char *name, const char *value)
     lii_buf_add_byte(out, (char)strlen(name));
     lii_buf_add_z(out, name);
     lii_buf_add_byte(out, TYPE_STRING);
-    lii_buf_add_byte(out, (char)(n >> 8));
-    lii_buf_add_byte(out, (char)n);
+    lii_buf_add_be(out, n, 2);
     lii_buf_add(out, value, n);
 }
 
@@ -37,14 +30,14 @@ static void add_message(lii_buf *out, const char *event, const char *type, const
 
     if (lii_buf_reserve(out, AROUND + headers + len) != LI_OK)
         return;
-    add_u32(out, (uint32_t)(AROUND + headers + len));
-    add_u32(out, (uint32_t)headers);
-    add_u32(out, lii_crc32(out->data + start, PRELUDE));
+    lii_buf_add_be(out, (uint32_t)(AROUND + headers + len), 4);
+    lii_buf_add_be(out, (uint32_t)headers, 4);
+    lii_buf_add_be(out, lii_crc32(out->data + start, PRELUDE), 4);
     add_header(out, ":event-type", event);
     add_header(out, ":content-type", type);
     add_header(out, ":message-type", "event");
     lii_buf_add(out, payload, len);
-    add_u32(out, lii_crc32(out->data + start, out->len - start));
+    lii_buf_add_be(out, lii_crc32(out->data + start, out->len - start), 4);
 }
 
 enum { MESSAGE_MAX = 1 << 20 };  /* a reader takes 24 MiB; smaller ones reach it sooner */

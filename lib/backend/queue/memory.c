@@ -2,6 +2,7 @@
 #include "backend/queue/memory_inline.h"
 #include "base/cold.h"
 #include "base/lock.h"
+#include "base/number.h"
 #include "base/room.h"
 
 enum { FIRST_LANES = 16 };
@@ -262,11 +263,6 @@ static LII_COLD li_status queue_replace(void *self, uint64_t token, const li_que
 
 /* ---- the table: counts, the end */
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* The least acceptance time in a lane that holds events. */
 static LII_COLD uint64_t oldest(const lii_memory_queue *q, lii_memory_lane *l)
 {
@@ -274,7 +270,7 @@ static LII_COLD uint64_t oldest(const lii_memory_queue *q, lii_memory_lane *l)
     uint32_t number;
 
     for (number = l->first_lease; number != 0; number = q->locked.slots[number].next)
-        at = earlier(at, q->locked.slots[number].event->header.accepted_ms);
+        at = lii_min(at, q->locked.slots[number].event->header.accepted_ms);
     if (lii_memory_n_later(l) == 0)
         return at;
     if (!l->is_oldest_known) {
@@ -283,10 +279,10 @@ static LII_COLD uint64_t oldest(const lii_memory_queue *q, lii_memory_lane *l)
 
         l->later_oldest_ms = lii_set_oldest_ms(&l->later);
         while ((node = lii_heap_next(&l->retries, &i)) != NULL)
-            l->later_oldest_ms = earlier(l->later_oldest_ms, lii_memory_retry_of(node)->header.accepted_ms);
+            l->later_oldest_ms = lii_min(l->later_oldest_ms, lii_memory_retry_of(node)->header.accepted_ms);
         l->is_oldest_known = 1;
     }
-    return earlier(at, l->later_oldest_ms);
+    return lii_min(at, l->later_oldest_ms);
 }
 
 static LII_COLD void queue_stats(void *self, uint32_t number, li_queue_stats *stats)

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/number.h"
 #include "base/os.h"
 #include "base/random.h"
 #include "base/slice.h"
@@ -90,9 +91,7 @@ static int by_name(const void *a, const void *b)
 
 static void add_part(lii_buf *out, li_slice part)
 {
-    const char length[4] = { (char)(part.len >> 24), (char)(part.len >> 16), (char)(part.len >> 8), (char)part.len };
-
-    lii_buf_add(out, length, sizeof length);
+    lii_buf_add_be(out, part.len, 4);
     lii_buf_add(out, part.ptr, part.len);
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/cold.h"
 #include "base/list.h"
+#include "base/number.h"
 #include "engine/base/faults.h"
 #include "engine/base/history.h"
 #include "engine/base/journal.h"
@@ -148,16 +149,11 @@ static uint64_t timeout_end_ns(const li_invocation *inv)
     return lii_overdue_applies(inv) ? inv->deadline_ns : inv->start_ns + inv->code->timeout_ns;
 }
 
-static uint64_t earlier(uint64_t a_ns, uint64_t b_ns)
-{
-    return a_ns < b_ns ? a_ns : b_ns;
-}
-
 /* The handler is done, and its simulated time has to pass first. Returns 1 if it is ready now, for lack of memory. */
 static LII_COLD int go_simulated(li_invocation *inv)
 {
     li_engine *engine = inv->engine;
-    uint64_t due_ns = earlier(inv->start_ns + inv->simulated_ns, timeout_end_ns(inv));
+    uint64_t due_ns = lii_min(inv->start_ns + inv->simulated_ns, timeout_end_ns(inv));
     int ready;
 
     pthread_mutex_lock(&engine->lock);
@@ -610,7 +606,7 @@ static LII_COLD void await_simulated_locked(li_invocation *inv)
     lii_overdue_keep_lease(inv);
     pthread_mutex_lock(&engine->lock);
     /* This cannot fail, because the heap had a place for it a moment ago. */
-    lii_invocation_watch_locked(inv, earlier(inv->start_ns + inv->simulated_ns, lii_overdue_limit_ns(inv)));
+    lii_invocation_watch_locked(inv, lii_min(inv->start_ns + inv->simulated_ns, lii_overdue_limit_ns(inv)));
     pthread_mutex_unlock(&engine->lock);
 }
 

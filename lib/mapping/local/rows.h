@@ -4,6 +4,7 @@
 #ifndef LII_MAPPING_LOCAL_ROWS_H
 #define LII_MAPPING_LOCAL_ROWS_H
 
+#include "base/number.h"
 #include "mapping/poller.h"
 
 /* Processes cannot share a stream, because each has its own copy of the records. */
@@ -20,12 +21,7 @@ static inline int lii_streams_are_stored(li_engine *engine)
 
 static inline void lii_row_add_number(lii_buf *row, uint64_t number)
 {
-    unsigned char bytes[8];
-    size_t i;
-
-    for (i = 0; i < sizeof bytes; i++)
-        bytes[i] = (unsigned char)(number >> 8 * i);
-    lii_buf_add(row, bytes, sizeof bytes);
+    lii_buf_add_le(row, number, 8);
 }
 
 static inline void lii_row_add_text(lii_buf *row, li_slice text)
@@ -50,11 +46,8 @@ static inline li_slice lii_row_take(li_slice *row, uint64_t len)
 static inline uint64_t lii_row_number(li_slice *row)
 {
     li_slice bytes = lii_row_take(row, 8);
-    uint64_t number = 0;
 
-    while (bytes.len-- > 0)
-        number = number << 8 | (unsigned char)bytes.ptr[bytes.len];
-    return number;
+    return lii_read_le(bytes.ptr, bytes.len);
 }
 
 static inline li_slice lii_row_text(li_slice *row)

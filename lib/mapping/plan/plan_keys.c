@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/list.h"
+#include "base/number.h"
 #include "mapping/plan/slot.h"
 #include "mapping/plan/task_heap.h"
 
@@ -81,11 +82,6 @@ static void make_ready(lii_plan_task *t)
     push_ready(t, is_new_dead_letter(t) ? 0 : (tier << NUMBER_BITS) + t->number);
 }
 
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 static int minds_gaps(const lii_plan *p, const lii_plan_partition *partition)
 {
     return !p->options.is_queue && !partition->tasks.may_keep_gaps;
@@ -95,13 +91,13 @@ static int minds_gaps(const lii_plan *p, const lii_plan_partition *partition)
 static int key_has_room(const lii_plan *p, const lii_plan_task *first, uint64_t now_ms, lii_action *a)
 {
     const lii_plan_key *key = &first->of_key;
-    uint64_t each_ns = key->duration_ns ? key->duration_ns : larger(p->average_ns, GUESS_MS * NS_PER_MS);
+    uint64_t each_ns = key->duration_ns ? key->duration_ns : lii_max(p->average_ns, GUESS_MS * NS_PER_MS);
 
     if (!minds_gaps(p, first->partition) || key->n < (LAG_LEAST + LAG_MS * NS_PER_MS / each_ns) * p->options.batch_size)
         return 1;
     if (first->is_retried || key->n_finished >= CATCH_UP_FACTOR)
         return 1;
-    return first->is_out && lii_is_due(first->rank + larger(STUCK_MS, STUCK_FACTOR * each_ns / NS_PER_MS), now_ms, a);
+    return first->is_out && lii_is_due(first->rank + lii_max(STUCK_MS, STUCK_FACTOR * each_ns / NS_PER_MS), now_ms, a);
 }
 
 /* Makes a task ready, or puts it behind its key. Returns 0 if its partition must wait for that key. */
@@ -247,7 +243,7 @@ void lii_plan_task_finished(lii_plan *p, lii_plan_task *t, uint64_t duration_ns)
     lii_plan_partition *partition = t->partition;
     lii_plan_key *key = &t->of_key;
 
-    key->duration_ns = larger(1, key->duration_ns ? (3 * key->duration_ns + duration_ns) / 4 : duration_ns);
+    key->duration_ns = lii_max(1, key->duration_ns ? (3 * key->duration_ns + duration_ns) / 4 : duration_ns);
     key->n_finished++;
     end_run(p, t);
     remove_task(p, t);
@@ -315,7 +311,7 @@ void lii_plan_task_snoozed(lii_plan *p, lii_plan_task *t, uint64_t wait_ms, uint
         forget_failure(&t->partition->tasks, t);
     t->has_failed = 0;
     note_retry(p, t);
-    delay(t, now_ms + larger(wait_ms, 1));
+    delay(t, now_ms + lii_max(wait_ms, 1));
 }
 
 void lii_plan_task_failed(lii_plan *p, lii_plan_task *t, lii_plan_failure failure, uint64_t wait_ms, uint64_t now_ms)

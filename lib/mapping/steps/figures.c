@@ -8,14 +8,10 @@
 #include <stdio.h>
 
 #include "base/hash.h"
+#include "base/number.h"
 #include "mapping/local/local_queue.h"
 
 enum { FRESH_MS = 250 };
-
-static uint64_t later_of(uint64_t one_ms, uint64_t other_ms)
-{
-    return one_ms > other_ms ? one_ms : other_ms;
-}
 
 /* ---- notes */
 
@@ -155,7 +151,7 @@ static void ask_source(const lii_partition *partition, const lii_held *h, lii_fi
     if (f->lag == 0)
         f->age_ms = 0;
     else if (h->n > 0 && h->arrival_ms > 0 && !p->options.is_queue)
-        f->age_ms = (int64_t)(later_of(li_engine_now_ms(p->engine), h->arrival_ms) - h->arrival_ms);
+        f->age_ms = (int64_t)(lii_max(li_engine_now_ms(p->engine), h->arrival_ms) - h->arrival_ms);
 }
 
 /* The failed messages of a queue may have gone to its dead-letter queue or to another consumer. */
@@ -192,11 +188,11 @@ static int awaits_redelivery(const lii_partition *partition, const lii_held *h, 
 /* Other handlers explain why a retry is late or refused, but not why retries fail. */
 static int keeps_failing(const lii_partition *partition, const lii_held *h, uint64_t stall_ms, uint64_t now_ms)
 {
-    uint64_t since_ms = later_of(h->blockage.since_ms, partition->poller->paused_ms);
+    uint64_t since_ms = lii_max(h->blockage.since_ms, partition->poller->paused_ms);
     int is_waiting = h->blockage.attempts < 2 || h->blockage.is_refused;
 
     if (is_waiting && !h->tried.ptr)
-        since_ms = later_of(since_ms, partition->explained_ms);
+        since_ms = lii_max(since_ms, partition->explained_ms);
     return now_ms >= since_ms + stall_ms;
 }
 
@@ -214,12 +210,12 @@ static int fails_all(const lii_failures *f, uint64_t stall_ms, uint64_t now_ms)
 static uint64_t owed_since_ms(const lii_partition *partition, const lii_held *h)
 {
     const lii_poller *p = partition->poller;
-    uint64_t since_ms = later_of(partition->work_ms, later_of(p->paused_ms, p->limited_ms));
+    uint64_t since_ms = lii_max(partition->work_ms, lii_max(p->paused_ms, p->limited_ms));
 
-    since_ms = later_of(since_ms, partition->explained_ms);
+    since_ms = lii_max(since_ms, partition->explained_ms);
     if (h->n > 0)
-        return later_of(since_ms, later_of(p->progress_ms, partition->snoozed_ms));
-    return partition->lag_ms != 0 ? later_of(since_ms, partition->lag_ms) : 0;
+        return lii_max(since_ms, lii_max(p->progress_ms, partition->snoozed_ms));
+    return partition->lag_ms != 0 ? lii_max(since_ms, partition->lag_ms) : 0;
 }
 
 /* Whether the mapping could have run records for the whole period, so that no handler explains its wait. */
@@ -227,7 +223,7 @@ static int is_starved(const lii_poller *p, uint64_t stall_ms, uint64_t now_ms)
 {
     int is_idle = p->plan.n_running == 0 && p->plan.n_startable > 0 && !p->pulled && !p->plan.is_held;
 
-    return is_idle && now_ms >= later_of(p->progress_ms, p->failures.last_ms) + stall_ms;
+    return is_idle && now_ms >= lii_max(p->progress_ms, p->failures.last_ms) + stall_ms;
 }
 
 static int is_stalled(const lii_partition *partition, const lii_held *h, const lii_figures *f, uint64_t stall_ms,
@@ -260,7 +256,7 @@ static void note_explanation(lii_partition *partition, const lii_held *h, uint64
                             .since_ms = p->progress_ms };
 
     if (has_records || partition->lag_ms != 0)
-        partition->explained_ms = later_of(partition->explained_ms, lii_wait_explained_ms(p->engine, &wait));
+        partition->explained_ms = lii_max(partition->explained_ms, lii_wait_explained_ms(p->engine, &wait));
 }
 
 /* A queue in PostgreSQL has no lag, because counting is expensive. It is asked only before an alarm. */

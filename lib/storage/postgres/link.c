@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/number.h"
 #include "base/redact.h"
 #include "storage/postgres/postgres.h"
 
@@ -23,16 +24,6 @@ static void write_big(char *out, uint64_t value, size_t len)
         out[--len] = (char)(value & 255);
         value >>= 8;
     }
-}
-
-static uint64_t read_big(const char *in, size_t len)
-{
-    uint64_t value = 0;
-    size_t i;
-
-    for (i = 0; i < len; i++)
-        value = value << 8 | (unsigned char)in[i];
-    return value;
 }
 
 enum { NO_VALUE = -1 };
@@ -112,7 +103,7 @@ void lii_pg_array_add(lii_buf *array, const void *data, size_t len)
     write_big(at, data ? len : UINT32_MAX, 4);
     if (data && len)
         memcpy(at + 4, data, len);
-    write_big(array->data + ARRAY_COUNT, read_big(array->data + ARRAY_COUNT, 4) + 1, 4);
+    write_big(array->data + ARRAY_COUNT, lii_read_be(array->data + ARRAY_COUNT, 4) + 1, 4);
 }
 
 void lii_pg_array_add_number(lii_buf *array, uint64_t value)
@@ -125,7 +116,7 @@ void lii_pg_array_add_number(lii_buf *array, uint64_t value)
 
 uint64_t lii_pg_number(const PGresult *result, int row, int column)
 {
-    uint64_t value = read_big(PQgetvalue(result, row, column), (size_t)PQgetlength(result, row, column));
+    uint64_t value = lii_read_be(PQgetvalue(result, row, column), (size_t)PQgetlength(result, row, column));
 
     return value == INT64_MAX ? UINT64_MAX : value;
 }

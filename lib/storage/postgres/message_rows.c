@@ -10,6 +10,7 @@
 
 #include <lambdainvoke/destination.h>
 
+#include "base/number.h"
 #include "base/random.h"
 #include "storage/postgres/message.h"
 
@@ -28,22 +29,7 @@ static const char source_name[] = "DeadLetterQueueSourceArn", id_name[] = "Messa
 /* Returns 0 if data is too short. */
 static uint64_t number_at(li_slice data, size_t at)
 {
-    uint64_t number = 0;
-    size_t i;
-
-    for (i = NUMBER_SIZE; data.len >= at + NUMBER_SIZE && i > 0; i--)
-        number = number << 8 | (unsigned char)data.ptr[at + i - 1];
-    return number;
-}
-
-static void add_little(lii_buf *out, uint64_t number)
-{
-    char bytes[NUMBER_SIZE];
-    size_t i;
-
-    for (i = 0; i < NUMBER_SIZE; i++)
-        bytes[i] = (char)(number >> 8 * i & 255);
-    lii_buf_add(out, bytes, sizeof bytes);
+    return data.len >= at + NUMBER_SIZE ? lii_read_le(data.ptr + at, NUMBER_SIZE) : 0;
 }
 
 /* Reads n texts at *at, and moves past them. Returns 0 if the row ends before. */
@@ -69,7 +55,7 @@ static void add_system_attribute(lii_buf *out, const char *name, li_slice value)
     size_t i;
 
     for (i = 0; i < 3; i++) {
-        add_little(out, texts[i].len);
+        lii_buf_add_le(out, texts[i].len, NUMBER_SIZE);
         lii_buf_add(out, texts[i].ptr, texts[i].len);
         lii_buf_add_byte(out, '\0');
     }
@@ -91,7 +77,7 @@ void lii_pg_message_row(const lii_pg *q, const PGresult *result, int row, int co
     memcpy(&id, lii_pg_bytes(result, row, column).ptr, sizeof id);
     lii_buf_clear(out);
     lii_buf_add(out, &id, sizeof id);
-    add_little(out, lii_pg_from_db(q, lii_pg_number(result, row, column + 1)));
+    lii_buf_add_le(out, lii_pg_from_db(q, lii_pg_number(result, row, column + 1)), NUMBER_SIZE);
     if (read_texts(data, &at, texts, 1))
         lii_buf_add(out, data.ptr + HEAD_SIZE, at - HEAD_SIZE);
     for (from = at; read_texts(data, &at, texts, 3); from = at)
@@ -294,12 +280,12 @@ static li_status export_message(message_export *x, const PGresult *page, int i)
     if (status != LI_OK || (lii_pg_number(page, i, 3) == 0 && visible_ms <= sent_ms))
         return status;
     lii_buf_clear(&x->value);
-    add_little(&x->value, lii_pg_number(page, i, 3));
-    add_little(&x->value, lii_pg_number(page, i, 4));
-    add_little(&x->value, sent_ms);
-    add_little(&x->value, visible_ms);
+    lii_buf_add_le(&x->value, lii_pg_number(page, i, 3), NUMBER_SIZE);
+    lii_buf_add_le(&x->value, lii_pg_number(page, i, 4), NUMBER_SIZE);
+    lii_buf_add_le(&x->value, sent_ms, NUMBER_SIZE);
+    lii_buf_add_le(&x->value, visible_ms, NUMBER_SIZE);
     if (lii_pg_number(page, i, 10) > 0)
-        add_little(&x->value, lii_pg_number(page, i, 10));
+        lii_buf_add_le(&x->value, lii_pg_number(page, i, 10), NUMBER_SIZE);
     return export_value(x, page, i, ".");
 }
 
@@ -307,7 +293,7 @@ static li_status export_id(message_export *x, const PGresult *page, int i)
 {
     lii_buf_clear(&x->value);
     lii_buf_add(&x->value, lii_pg_bytes(page, i, 3).ptr, sizeof(li_id));
-    add_little(&x->value, lii_pg_number(page, i, 4));
+    lii_buf_add_le(&x->value, lii_pg_number(page, i, 4), NUMBER_SIZE);
     lii_buf_add(&x->value, lii_pg_bytes(page, i, 1).ptr, lii_pg_bytes(page, i, 1).len);
     return export_value(x, page, i, "#");
 }
