@@ -9,13 +9,6 @@
 
 static const char command[] = "token";
 
-/* Takes ownership of value. A later claim replaces an earlier one. */
-static void set_claim(cJSON *claims, const char *name, cJSON *value)
-{
-    cJSON_DeleteItemFromObjectCaseSensitive(claims, name);
-    lii_doc_add(claims, name, value);
-}
-
 static cJSON *split_groups(const char *text)
 {
     cJSON *groups = cJSON_CreateArray();
@@ -42,14 +35,14 @@ static int add_claims(cJSON *body, const char *json, const char *groups, char **
     if (!cJSON_IsObject(claims))
         return cli_usage(command, "--claims must be a JSON object, but is", json);
     if (groups)
-        set_claim(claims, "cognito:groups", split_groups(groups));
+        lii_doc_set(claims, "cognito:groups", split_groups(groups));
     for (; *words; words++) {
         char *equals = strchr(*words, '=');
 
         if (!equals || equals == *words)
             return cli_usage(command, "a claim must be NAME=VALUE, but is", *words);
         *equals = '\0';
-        set_claim(claims, *words, cJSON_CreateString(equals + 1));
+        lii_doc_set(claims, *words, cJSON_CreateString(equals + 1));
     }
     return CLI_OK;
 }

@@ -31,6 +31,17 @@ static inline li_status lii_doc_parse(const char *text, size_t len, cJSON **docu
     return errno == ENOMEM ? LI_E_NOMEM : LI_E_JSON;
 }
 
+/* The same as a callback that is given JSON. Its first argument is a cJSON **, which gets NULL after an error. */
+static inline void lii_doc_receive(void *document, const char *text, size_t len)
+{
+    *(cJSON **)document = cJSON_ParseWithLength(text, len);
+}
+
+static inline cJSON *lii_doc_get(const cJSON *object, const char *name)
+{
+    return cJSON_GetObjectItemCaseSensitive(object, name);
+}
+
 /* Writes a document as a member of the writer's current object. A failure becomes the status of the writer's buffer. */
 static inline void lii_doc_write(lii_json_writer *w, const char *name, const cJSON *document)
 {
@@ -127,6 +138,39 @@ static inline cJSON *lii_doc_add_object(cJSON *object, const char *name)
 static inline cJSON *lii_doc_add_array(cJSON *object, const char *name)
 {
     return lii_doc_add(object, name, cJSON_CreateArray());
+}
+
+/* Like lii_doc_add, but deletes an earlier member of that name. */
+static inline cJSON *lii_doc_set(cJSON *object, const char *name, cJSON *item)
+{
+    cJSON_DeleteItemFromObjectCaseSensitive(object, name);
+    return lii_doc_add(object, name, item);
+}
+
+/* Returns the member of that name, and adds an empty object if there is none. */
+static inline cJSON *lii_doc_ensure_object(cJSON *object, const char *name)
+{
+    cJSON *member = lii_doc_get(object, name);
+
+    return member ? member : lii_doc_add_object(object, name);
+}
+
+/* Does nothing if there is no such member. */
+static inline void lii_doc_rename(cJSON *object, const char *from, const char *to)
+{
+    cJSON *member = cJSON_DetachItemFromObjectCaseSensitive(object, from);
+
+    if (member)
+        lii_doc_add(object, to, member);
+}
+
+/* Creates an object with one string. */
+static inline cJSON *lii_doc_object_with(const char *name, const char *text)
+{
+    cJSON *object = cJSON_CreateObject();
+
+    lii_doc_add_string(object, name, text);
+    return object;
 }
 
 /* Puts a new item, which has no name yet, in the place of a member of an object or array. The member is deleted. */

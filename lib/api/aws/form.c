@@ -57,9 +57,7 @@ static void put(cJSON *to, char *name, const char *value)
 
     for (n = 1; n < PARTS_MAX && (dot = strchr(name, '.')) != NULL; name = dot + 1, n++) {
         *dot = '\0';
-        inside = cJSON_GetObjectItemCaseSensitive(to, name);
-        if (!inside)
-            inside = lii_doc_add_object(to, name);
+        inside = lii_doc_ensure_object(to, name);
         to = inside;
         if (!cJSON_IsObject(to))
             return;

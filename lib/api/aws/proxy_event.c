@@ -4,18 +4,10 @@
 #include "base/os.h"
 #include "json/document.h"
 
-static void rename_member(cJSON *object, const char *old_name, const char *new_name)
-{
-    cJSON *member = cJSON_DetachItemFromObjectCaseSensitive(object, old_name);
-
-    if (member)
-        lii_doc_add(object, new_name, member);
-}
-
 static void correct_notification(cJSON *sns)
 {
-    rename_member(sns, "SigningCertURL", "SigningCertUrl");
-    rename_member(sns, "UnsubscribeURL", "UnsubscribeUrl");
+    lii_doc_rename(sns, "SigningCertURL", "SigningCertUrl");
+    lii_doc_rename(sns, "UnsubscribeURL", "UnsubscribeUrl");
     if (!cJSON_GetObjectItemCaseSensitive(sns, "Subject"))
         lii_doc_add(sns, "Subject", cJSON_CreateNull());
     if (!cJSON_GetObjectItemCaseSensitive(sns, "MessageAttributes"))

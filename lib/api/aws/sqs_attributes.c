@@ -40,8 +40,7 @@ static cJSON *part_of(cJSON *notes, const char *name)
     if (cJSON_IsObject(part) ||
         cJSON_IsInvalid(part)) /* an incomplete part must stay, so that the notes are not stored */
         return part;
-    cJSON_DeleteItemFromObjectCaseSensitive(notes, name);
-    return lii_doc_add_object(notes, name);
+    return lii_doc_set(notes, name, cJSON_CreateObject());
 }
 
 static void set_number(cJSON *map, const char *name, uint64_t value)

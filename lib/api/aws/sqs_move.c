@@ -83,8 +83,7 @@ static li_status remember(const lii_aws_call *call, const cJSON *body, const tas
         failure = "CouldNotDetermineMessageSource";
     pthread_mutex_lock(&request->api->changing);
     lii_sqs_settings_read(t->source, &s);
-    cJSON_DeleteItemFromObjectCaseSensitive(s.notes, "MoveTask");
-    result = lii_doc_add_object(s.notes, "MoveTask");
+    result = lii_doc_set(s.notes, "MoveTask", cJSON_CreateObject());
     lii_aws_set(result, "Status", failure ? "FAILED" : "COMPLETED");
     lii_aws_set(result, "FailureReason", failure);
     lii_aws_set(result, "SourceArn", lii_aws_text(body, "SourceArn"));

@@ -344,8 +344,7 @@ static void keep(cJSON *attributes, cJSON *body)
             keep_member(attributes, body, item);
     }
     if (group.ptr) {
-        cJSON_DeleteItemFromObjectCaseSensitive(attributes, "LogGroup");
-        lii_doc_add_string(attributes, "LogGroup", group.ptr);
+        lii_doc_set(attributes, "LogGroup", cJSON_CreateString(group.ptr));
     }
 }
 
@@ -363,28 +362,21 @@ static void complete(cJSON *config, const cJSON *was)
 
     cJSON_ArrayForEach(one, was) {
         if (!has(config, one->string)) {
-            cJSON_DeleteItemFromObjectCaseSensitive(config, one->string);
-            lii_doc_add_copy(config, one->string, one);
+            lii_doc_set(config, one->string, cJSON_Duplicate(one, 1));
         }
     }
     if (!has(config, "RetentionPeriodInDays")) {
-        cJSON_DeleteItemFromObjectCaseSensitive(config, "RetentionPeriodInDays");
-        lii_doc_add_number(config, "RetentionPeriodInDays", RETENTION_DAYS);
+        lii_doc_set(config, "RetentionPeriodInDays", cJSON_CreateNumber(RETENTION_DAYS));
     }
     if (lii_body_text(config, "KMSKeyArn").len == 0)
         cJSON_DeleteItemFromObjectCaseSensitive(config, "KMSKeyArn");
-}
-
-static void parse(void *user, const char *json, size_t len)
-{
-    *(cJSON **)user = cJSON_ParseWithLengthOpts(json, len, NULL, 0);
 }
 
 cJSON *lii_attributes_of(li_engine *engine, const li_function_info *f)
 {
     cJSON *attributes = NULL;
 
-    li_function_get_attributes(engine, f->name, LI_Z, f->full_version, LI_Z, parse, &attributes, NULL);
+    li_function_get_attributes(engine, f->name, LI_Z, f->full_version, LI_Z, lii_doc_receive, &attributes, NULL);
     return attributes;
 }
 

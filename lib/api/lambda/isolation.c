@@ -47,8 +47,7 @@ static double number_or_add(cJSON *object, const char *name, double standard)
 
     if (cJSON_IsNumber(given))
         return given->valuedouble;
-    cJSON_DeleteItemFromObjectCaseSensitive(object, name);
-    lii_doc_add_number(object, name, standard);
+    lii_doc_set(object, name, cJSON_CreateNumber(standard));
     return standard;
 }
 

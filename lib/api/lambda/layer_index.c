@@ -17,11 +17,6 @@
 enum { DOCUMENT_MAX = 16 << 20 };
 static const char file[] = "layers.json", layer_table[] = "layer";
 
-static cJSON *member(const cJSON *object, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(object, name);
-}
-
 /* ---- in a cluster: the key of a row is NAME:NUMBER, with ten digits */
 
 typedef struct layer_reader {
@@ -46,13 +41,13 @@ static li_status add_layer_row(layer_reader *reader, li_slice key, cJSON *versio
             return LI_E_NOMEM;
         }
     }
-    cJSON_SetNumberHelper(member(reader->last, "Next"), (double)number + 1);
+    cJSON_SetNumberHelper(lii_doc_get(reader->last, "Next"), (double)number + 1);
     if (!version->child) { /* the version was deleted */
         cJSON_Delete(version);
         return LI_OK;
     }
     snprintf(text, sizeof text, "%lu", number);
-    if (!lii_doc_add(member(reader->last, "Versions"), text, version))
+    if (!lii_doc_add(lii_doc_get(reader->last, "Versions"), text, version))
         return LI_E_NOMEM;
     return LI_OK;
 }
@@ -185,7 +180,7 @@ void lii_layers_save_undone(li_api *api)
 
 li_status lii_layer_copy(const li_api *api, const char *name, cJSON **copy, li_error *err)
 {
-    const cJSON *layer = member(api->layers, name);
+    const cJSON *layer = lii_doc_get(api->layers, name);
 
     *copy = layer ? cJSON_Duplicate(layer, 1) : NULL;
     if (layer && !*copy)
@@ -197,7 +192,7 @@ void lii_layer_restore(li_api *api, const char *name, cJSON *copy)
 {
     if (copy) {
         cJSON_free(copy->string); /* it gets the name of the member that it replaces */
-        lii_doc_replace(api->layers, member(api->layers, name), copy);
+        lii_doc_replace(api->layers, lii_doc_get(api->layers, name), copy);
     } else {
         cJSON_DeleteItemFromObjectCaseSensitive(api->layers, name);
     }
@@ -218,7 +213,7 @@ void lii_layers_mark(li_api *api)
 
     lii_shelf_mark(&api->shelf, file);
     cJSON_ArrayForEach(layer, api->layers) {
-        cJSON_ArrayForEach(version, member(layer, "Versions")) {
+        cJSON_ArrayForEach(version, lii_doc_get(layer, "Versions")) {
 
             lii_code_mark(api, lii_body_text(version, "CodeSha256").ptr);
         }
@@ -250,7 +245,7 @@ void lii_layer_arn(li_engine *engine, const char *name, const char *version, cha
 
 cJSON *lii_layer_version(const li_api *api, const char *name, const char *number)
 {
-    return member(member(member(api->layers, name), "Versions"), number);
+    return lii_doc_get(lii_doc_get(lii_doc_get(api->layers, name), "Versions"), number);
 }
 
 /* A version of this account; NULL: there is none, or it is another's, and nobody can know. */
@@ -283,17 +278,17 @@ static li_status check_layer(const lii_request *request, cJSON *layer, uint64_t 
 {
     const char *arn = lii_body_text(layer, "Arn").ptr;
     const char *region = li_engine_get_region(request->engine);
-    cJSON *size = member(layer, "CodeSize");
+    cJSON *size = lii_doc_get(layer, "CodeSize");
     const cJSON *version;
     int is_own;
 
     if (!arn || !cJSON_IsNumber(size))
         return LI_OK;
     version = find_own(request->api, arn, &is_own);
-    if (cJSON_IsNumber(member(version, "CodeUnzipped")))
-        *unzipped += (uint64_t)member(version, "CodeUnzipped")->valuedouble;
+    if (cJSON_IsNumber(lii_doc_get(version, "CodeUnzipped")))
+        *unzipped += (uint64_t)lii_doc_get(version, "CodeUnzipped")->valuedouble;
     if (version)
-        cJSON_SetNumberHelper(size, cJSON_GetNumberValue(member(version, "CodeSize")));
+        cJSON_SetNumberHelper(size, cJSON_GetNumberValue(lii_doc_get(version, "CodeSize")));
     if (is_own && !version && size->valuedouble <= 0 && !lii_request_replaces(request))
         return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, "layers", LI_Z, "Layer version %.300s does not exist.", arn);
     if (size->valuedouble < 0 && !(request->given.flags & LI_API_OF_HOST) && is_of_other_region(arn, region))
@@ -308,7 +303,7 @@ static li_status check_layer(const lii_request *request, cJSON *layer, uint64_t 
 li_status lii_layers_check(const lii_request *request, cJSON *attributes, li_error *err)
 {
     const char *hash = lii_body_text(attributes, "CodeSha256").ptr;
-    cJSON *layers = member(attributes, "Layers");
+    cJSON *layers = lii_doc_get(attributes, "Layers");
     cJSON *layer;
     li_status status = LI_OK;
     uint64_t unzipped = 0;

@@ -10,11 +10,6 @@
 #include "base/time.h"
 #include "json/document.h"
 
-static cJSON *member(const cJSON *object, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(object, name);
-}
-
 /* ---- writing */
 
 static void write_version(const lii_request *request, lii_json_writer *w, const char *name, const cJSON *version,
@@ -30,7 +25,7 @@ static void write_version(const lii_request *request, lii_json_writer *w, const 
         lii_json_open(w, '{');
         lii_json_member_string(w, "Location", url, LI_Z);
         lii_json_member_string(w, "CodeSha256", lii_body_text(version, "CodeSha256").ptr, LI_Z);
-        lii_json_member_u64(w, "CodeSize", (uint64_t)member(version, "CodeSize")->valuedouble);
+        lii_json_member_u64(w, "CodeSize", (uint64_t)lii_doc_get(version, "CodeSize")->valuedouble);
         lii_json_close(w, '}');
         lii_layer_arn(request->engine, name, "", arn);
         lii_json_member_string(w, "LayerArn", arn, LI_Z);
@@ -38,7 +33,7 @@ static void write_version(const lii_request *request, lii_json_writer *w, const 
     lii_layer_arn(request->engine, name, version->string, arn);
     lii_json_member_string(w, "LayerVersionArn", arn, LI_Z);
     lii_json_member_u64(w, "Version", strtoull(version->string, NULL, 10));
-    if (with_content && !member(version, "Description"))
+    if (with_content && !lii_doc_get(version, "Description"))
         lii_json_member_string(w, "Description", "", 0);
     cJSON_ArrayForEach(item, version) {
         if (strncmp(item->string, "Code", 4) != 0 && strcmp(item->string, "Policy") != 0)
@@ -65,7 +60,7 @@ static const lii_member members[] = { { "Description", LII_TEXT_MEMBER, 0, 0, 25
 /* Gives a version the next number of its layer, and adds it to the list. Takes version. NULL: out of memory. */
 static cJSON *add_layer_version(cJSON *layers, const char *name, cJSON *version)
 {
-    cJSON *layer = member(layers, name);
+    cJSON *layer = lii_doc_get(layers, name);
     cJSON *next;
     char number[24];
 
@@ -75,13 +70,13 @@ static cJSON *add_layer_version(cJSON *layers, const char *name, cJSON *version)
         lii_doc_add_object(layer, "Versions");
         layer = lii_doc_try_add(layers, name, layer);
     }
-    next = member(layer, "Next");
+    next = lii_doc_get(layer, "Next");
     if (!next) {
         cJSON_Delete(version);
         return NULL;
     }
     snprintf(number, sizeof number, "%d", next->valueint);
-    version = lii_doc_try_add(member(layer, "Versions"), number, version);
+    version = lii_doc_try_add(lii_doc_get(layer, "Versions"), number, version);
     if (version)
         cJSON_SetNumberValue(next, next->valueint + 1); /* a number is never given again */
     return version;
@@ -124,7 +119,7 @@ static li_status publish(lii_request *request, const char *name, const cJSON *bo
         return status;
     version = cJSON_CreateObject();
     for (i = 0; members[i].name; i++) {
-        const cJSON *given = member(body, members[i].name);
+        const cJSON *given = lii_doc_get(body, members[i].name);
 
         if (given && !cJSON_IsNull(given) && strcmp(members[i].name, "Content") != 0)
             lii_doc_add_copy(version, members[i].name, given);
@@ -148,7 +143,7 @@ static int check_layer_members(lii_request *request, const cJSON *body)
     lii_member runtimes[] = { { "CompatibleRuntimes", LII_LIST_MEMBER, 0, 0, 0, NULL, &runtime }, LII_MEMBERS_END };
     const cJSON *one;
 
-    cJSON_ArrayForEach(one, member(body, "CompatibleRuntimes")) {
+    cJSON_ArrayForEach(one, lii_doc_get(body, "CompatibleRuntimes")) {
         if (cJSON_IsString(one) && !(request->given.flags & LI_API_OF_HOST) &&
             !lii_model_is_runtime(request->api, one->valuestring))
             runtimes[0].inner = &aws_runtime;
@@ -169,7 +164,7 @@ static void publish_layer(lii_request *request)
         return;
     }
     lii_layer_name_in(request->parts[0].ptr, name);
-    status = lii_upload_read(request, member(body, "Content"), &source, &err);
+    status = lii_upload_read(request, lii_doc_get(body, "Content"), &source, &err);
     if (status != LI_OK) {
         lii_code_reply(request, 201, status, &err);
     } else if (lii_layers_lock(request) == 0) {
@@ -226,7 +221,7 @@ static li_status remove_layer_version(li_api *api, const char *name, const char 
 
     if (status != LI_OK)
         return status;
-    cJSON_DeleteItemFromObjectCaseSensitive(member(member(api->layers, name), "Versions"), number);
+    cJSON_DeleteItemFromObjectCaseSensitive(lii_doc_get(lii_doc_get(api->layers, name), "Versions"), number);
     status = lii_layers_save(api, name, number, NULL, 0, err);
     if (status != LI_OK) {
         lii_layer_restore(api, name, copy);
@@ -291,8 +286,8 @@ static const cJSON *before(const cJSON *versions, const cJSON *version, const la
 {
     while (versions && version != versions->child) {
         version = version ? version->prev : versions->child->prev; /* cJSON's first item knows the last */
-        if (is_compatible(member(version, "CompatibleRuntimes"), filter->runtime) &&
-            is_compatible(member(version, "CompatibleArchitectures"), filter->architecture))
+        if (is_compatible(lii_doc_get(version, "CompatibleRuntimes"), filter->runtime) &&
+            is_compatible(lii_doc_get(version, "CompatibleArchitectures"), filter->architecture))
             return version;
     }
     return NULL;
@@ -314,7 +309,7 @@ static void list_layer_versions(lii_request *request)
     if (lii_page_begin(request, &page, "LayerVersions", "layer-versions", 50) != 0)
         return;
     pthread_mutex_lock(&request->api->changing);
-    versions = member(member(request->api->layers, name), "Versions");
+    versions = lii_doc_get(lii_doc_get(request->api->layers, name), "Versions");
     while ((version = before(versions, version, &filter)) != NULL)
         if (lii_page_takes(&page, version->string))
             write_version(request, &page.w, name, version, 0);
@@ -338,7 +333,7 @@ static void list_all(lii_request *request)
         return;
     pthread_mutex_lock(&request->api->changing);
     cJSON_ArrayForEach(layer, request->api->layers) {
-        newest = before(member(layer, "Versions"), NULL, &filter);
+        newest = before(lii_doc_get(layer, "Versions"), NULL, &filter);
         if (!newest || !lii_page_takes(&page, layer->string))
             continue;
         lii_layer_arn(request->engine, layer->string, "", arn);

@@ -22,9 +22,7 @@ void lii_schema_change(const cJSON *body, cJSON *kept)
                                                  "SchemaRegistryConfig");
         if (!given)
             continue;
-        config = cJSON_GetObjectItemCaseSensitive(kept, configs[i]);
-        if (!config)
-            config = lii_doc_add_object(kept, configs[i]);
+        config = lii_doc_ensure_object(kept, configs[i]);
         cJSON_DeleteItemFromObjectCaseSensitive(config, "SchemaRegistryConfig");
         if (given->child)
             lii_doc_add_copy(config, "SchemaRegistryConfig", given);

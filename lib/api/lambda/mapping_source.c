@@ -262,8 +262,7 @@ static int change_document(lii_request *request, const cJSON *body, cJSON *kept)
     if (cJSON_GetObjectItemCaseSensitive(config, "CollectionName"))
         return lii_reply_invalid(request, "Invalid parameters: collectionName");
     if (cJSON_IsString(document) && now) {
-        cJSON_DeleteItemFromObjectCaseSensitive(now, "FullDocument");
-        lii_doc_add_string(now, "FullDocument", document->valuestring);
+        lii_doc_set(now, "FullDocument", cJSON_CreateString(document->valuestring));
     }
     return 0;
 }

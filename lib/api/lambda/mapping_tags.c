@@ -60,8 +60,7 @@ li_status lii_mapping_tag(li_engine *engine, const char *uuid, const cJSON *give
     li_status status;
 
     cJSON_ArrayForEach(one, given) {
-        cJSON_DeleteItemFromObjectCaseSensitive(tags, one->string);
-        lii_doc_add_copy(tags, one->string, one);
+        lii_doc_set(tags, one->string, cJSON_Duplicate(one, 1));
     }
     status = keep(engine, uuid, tags, given, err);
     cJSON_Delete(tags);

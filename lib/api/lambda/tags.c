@@ -16,15 +16,11 @@ const lii_member lii_tag_members[] = { { "", LII_TEXT_MEMBER, 0, 1, 128, tag_pat
 
 /* ---- annotations */
 
-static void parse(void *user, const char *json, size_t len)
-{
-    *(cJSON **)user = cJSON_ParseWithLengthOpts(json, len, NULL, 0);
-}
-
 cJSON *lii_annotations_get(li_engine *engine, li_slice function, li_error *err)
 {
     cJSON *annotations = NULL;
-    li_status status = li_function_get_annotations(engine, function.ptr, function.len, parse, &annotations, err);
+    li_status status =
+        li_function_get_annotations(engine, function.ptr, function.len, lii_doc_receive, &annotations, err);
 
     if (status == LI_OK && !annotations)
         lii_no_memory(err, "annotations");
@@ -49,11 +45,7 @@ li_status lii_annotations_set(li_engine *engine, li_slice function, cJSON *annot
 
 cJSON *lii_tags_in(cJSON *annotations)
 {
-    cJSON *tags = cJSON_GetObjectItemCaseSensitive(annotations, "Tags");
-
-    if (tags)
-        return tags;
-    return lii_doc_add_object(annotations, "Tags");
+    return lii_doc_ensure_object(annotations, "Tags");
 }
 
 li_status lii_tags_check(const cJSON *tags, const cJSON *given, li_error *err)

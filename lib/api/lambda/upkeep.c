@@ -79,11 +79,8 @@ static li_status set_management(lii_request *request, const li_function_info *in
 
     if (!all)
         return err->status;
-    by_qualifier = cJSON_GetObjectItemCaseSensitive(all, management);
-    if (!by_qualifier)
-        by_qualifier = lii_doc_add_object(all, management);
-    cJSON_DeleteItemFromObjectCaseSensitive(by_qualifier, lii_request_qualifier(request));
-    lii_doc_add_copy(by_qualifier, lii_request_qualifier(request), config);
+    by_qualifier = lii_doc_ensure_object(all, management);
+    lii_doc_set(by_qualifier, lii_request_qualifier(request), cJSON_Duplicate(config, 1));
     return lii_annotations_set(request->engine, lii_slice(info->name, LI_Z), all, err);
 }
 

@@ -122,11 +122,7 @@ static int read_function(lii_request *request, li_function_info *info, char qual
 
 static cJSON *urls_in(cJSON *annotations)
 {
-    cJSON *urls = cJSON_GetObjectItemCaseSensitive(annotations, "Urls");
-
-    if (urls)
-        return urls;
-    return lii_doc_add_object(annotations, "Urls");
+    return lii_doc_ensure_object(annotations, "Urls");
 }
 
 /* ---- changing */
@@ -153,8 +149,7 @@ static void take_members(cJSON *config, const cJSON *body, const char *now, int 
     cJSON_Delete(before);
     if (is_same)
         return;
-    cJSON_DeleteItemFromObjectCaseSensitive(config, "LastModifiedTime");
-    lii_doc_add_string(config, "LastModifiedTime", now);
+    lii_doc_set(config, "LastModifiedTime", cJSON_CreateString(now));
 }
 
 static void make_id(li_api *api, char id[LII_URL_ID + 1])

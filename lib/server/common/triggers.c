@@ -105,18 +105,13 @@ static void check_local_service(check *c, size_t i, int is_task)
 
 /* ---- state machines */
 
-static const cJSON *member(const cJSON *object, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(object, name);
-}
-
 /* The first name in a list of retriers or catchers that only a function's own error has, or NULL. */
 static const char *find_own_error(const cJSON *handlers)
 {
     const cJSON *handler, *error;
 
     cJSON_ArrayForEach(handler, handlers) {
-        cJSON_ArrayForEach(error, member(handler, "ErrorEquals")) {
+        cJSON_ArrayForEach(error, lii_doc_get(handler, "ErrorEquals")) {
             const char *name = cJSON_IsString(error) ? error->valuestring : "States.";
             int is_of_aws = strncmp(name, "States.", 7) == 0 || strncmp(name, "Lambda.", 7) == 0;
 
@@ -131,9 +126,10 @@ static const char *find_own_error(const cJSON *handlers)
 
 static void check_lambda_task(check *c, const cJSON *state)
 {
-    const cJSON *arguments = member(state, "Parameters") ? member(state, "Parameters") : member(state, "Arguments");
+    const cJSON *arguments = lii_doc_get(state, "Parameters") ? lii_doc_get(state, "Parameters")
+                                                              : lii_doc_get(state, "Arguments");
     const char *function = member_text(arguments, "FunctionName");
-    const char *error = find_own_error(member(state, "Retry"));
+    const char *error = find_own_error(lii_doc_get(state, "Retry"));
 
     if (strstr(member_text(state, "Resource"), ":function:"))
         function = member_text(state, "Resource");
@@ -144,7 +140,7 @@ static void check_lambda_task(check *c, const cJSON *state)
     else
         check_function(c, function);
     if (!error)
-        error = find_own_error(member(state, "Catch"));
+        error = find_own_error(lii_doc_get(state, "Catch"));
     if (error && c->mode != ONLY_CREATE)
         log_line(LI_LOG_WARN,
                  "%s a function in the state %.80s, whose ErrorEquals %.100s never matches, because ministack names "
@@ -166,7 +162,7 @@ static void check_states(check *c, const cJSON *machine)
     const cJSON *state, *branch;
     size_t i;
 
-    cJSON_ArrayForEach(state, member(machine, "States")) {
+    cJSON_ArrayForEach(state, lii_doc_get(machine, "States")) {
         const char *resource = member_text(state, "Resource");
 
         if (strstr(resource, ":function:") || is_task_of(resource, "", "lambda"))
@@ -178,11 +174,11 @@ static void check_states(check *c, const cJSON *machine)
             if (is_task_of(resource, "", local_services[i].name) ||
                 is_task_of(resource, "aws-sdk:", local_services[i].in_sdk_task))
                 check_local_service(c, i, 1);
-        cJSON_ArrayForEach(branch, member(state, "Branches")) {
+        cJSON_ArrayForEach(branch, lii_doc_get(state, "Branches")) {
             check_states(c, branch);
         }
-        check_states(c, member(state, "ItemProcessor"));
-        check_states(c, member(state, "Iterator"));
+        check_states(c, lii_doc_get(state, "ItemProcessor"));
+        check_states(c, lii_doc_get(state, "Iterator"));
     }
 }
 

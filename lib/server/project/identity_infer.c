@@ -24,11 +24,6 @@ typedef struct inference {
     int n_calls;                                             /* of the template, that were compared with the data */
 } inference;
 
-static const cJSON *member(const cJSON *object, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(object, name);
-}
-
 static void note_values(inference *in, const identity *values)
 {
     int field, i;
@@ -144,7 +139,7 @@ static void match_documents(inference *in, const cJSON *pattern, const cJSON *st
         match_text(in, pattern->valuestring, stored->valuestring);
     other = stored->child;
     cJSON_ArrayForEach(each, pattern) {
-        match_documents(in, each, each->string ? member(stored, each->string) : other);
+        match_documents(in, each, each->string ? lii_doc_get(stored, each->string) : other);
         if (other)
             other = other->next;
     }
@@ -171,7 +166,7 @@ static void match_record(inference *in, const cJSON *record, const li_template_c
         const char *id = member_text(entry, "LogicalId");
 
         if (strcmp(member_text(entry, "Call"), call->name) == 0 && (!id[0] || strcmp(id, call->logical_id) == 0))
-            match_documents(in, input, member(entry, "Input"));
+            match_documents(in, input, lii_doc_get(entry, "Input"));
     }
 }
 
@@ -180,10 +175,10 @@ static void match_names(inference *in, const stored_rows *rows, const cJSON *inp
 {
     const cJSON *row;
 
-    cJSON_ArrayForEach(row, member(rows->tables, "function")) {
+    cJSON_ArrayForEach(row, lii_doc_get(rows->tables, "function")) {
         match_text(in, member_text(input, "FunctionName"), row->string);
     }
-    cJSON_ArrayForEach(row, member(rows->tables, "local-queue")) {
+    cJSON_ArrayForEach(row, lii_doc_get(rows->tables, "local-queue")) {
         match_text(in, member_text(input, "QueueName"), row->string);
     }
 }
@@ -223,7 +218,7 @@ static li_status match_calls(inference *in, const stored_rows *rows, const li_te
 
 static li_status match_template(inference *in, const server_options *o, const stored_rows *rows, const identity *marked)
 {
-    const char *saved = member_text(member(rows->tables, "template"), "stack");
+    const char *saved = member_text(lii_doc_get(rows->tables, "template"), "stack");
     li_status status = LI_OK;
     cJSON *record;
     li_project *p;
@@ -260,7 +255,7 @@ static li_status index_local_names(const server_options *o, const stored_rows *r
 
     if (o->is_real_aws || endpoints_find(o, kinds[kind].service))
         return LI_OK;
-    cJSON_ArrayForEach(row, member(rows->tables, kinds[kind].table)) {
+    cJSON_ArrayForEach(row, lii_doc_get(rows->tables, kinds[kind].table)) {
         if (lii_table_put(names, row->string, strlen(row->string), row, NULL) != LI_OK)
             return LI_E_NOMEM;
     }
@@ -318,7 +313,7 @@ static li_status match_settings(inference *in, const server_options *o, const st
     for (i = 0; status == LI_OK && i < N_KINDS; i++)
         status = index_local_names(o, rows, i, &names[i]);
     for (i = 0; status == LI_OK && tables[i]; i++)
-        status = match_rows(in, names, member(rows->tables, tables[i]));
+        status = match_rows(in, names, lii_doc_get(rows->tables, tables[i]));
     for (i = 0; i < N_KINDS; i++)
         lii_table_fini(&names[i]);
     return status;
@@ -338,7 +333,7 @@ static void fill_empty_fields(identity *to, const identity *from)
 li_status identity_infer(const server_options *o, const stored_rows *rows, const identity *expected, identity *found)
 {
     int is_of_0_2 = rows->schema < SCHEMA_OF_0_3;
-    int may_have_stack = member(rows->tables, "template") || (is_of_0_2 && !o->data);
+    int may_have_stack = lii_doc_get(rows->tables, "template") || (is_of_0_2 && !o->data);
     int needs_template = o->template && may_have_stack && !found->values[IDENTITY_STACK_NAME][0];
     inference in = { .n_calls = 0 };
     li_status status = LI_OK;

@@ -27,11 +27,6 @@ void debug_name_function(runtimes *all, int index, const char *name)
     unlock(s);
 }
 
-static void take_attributes(void *attributes, const char *json, size_t len)
-{
-    *(cJSON **)attributes = cJSON_ParseWithLength(json, len);
-}
-
 static const char not_created[] = "waiting for a function of this name to be created";
 
 /* Returns NULL, or why the function is not debugged. */
@@ -44,7 +39,7 @@ static const char *describe(const debug_session *s, li_engine *engine, li_functi
     memcpy(name, s->name, sizeof name);
     unlock(s);
     if (li_function_describe(engine, name, LI_Z, NULL, 0, info, NULL) != LI_OK ||
-        li_function_get_attributes(engine, name, LI_Z, NULL, 0, take_attributes, (void *)attributes, NULL) != LI_OK)
+        li_function_get_attributes(engine, name, LI_Z, NULL, 0, lii_doc_receive, (void *)attributes, NULL) != LI_OK)
         return o->allow_code ? not_created : "the template has no function with this logical ID or name";
     if (info->flags & LI_FUNCTION_MANAGED)
         return "Managed Instances are not supported";

@@ -131,11 +131,6 @@ static void assign_slots(spare_list *list)
     }
 }
 
-static void parse_attributes(void *user, const char *json, size_t len)
-{
-    *(cJSON **)user = cJSON_ParseWithLength(json, len);
-}
-
 /* Discard the spare if it no longer fits the function's $LATEST, and start one if there is none. */
 static void renew_spare(runtimes *all, spare_slot *slot, const li_function_info *info)
 {
@@ -147,7 +142,7 @@ static void renew_spare(runtimes *all, spare_slot *slot, const li_function_info 
     spare *s = NULL;
     uint64_t key = 0;
 
-    li_function_get_attributes(all->context->current->engine, info->name, LI_Z, NULL, 0, parse_attributes, &attributes,
+    li_function_get_attributes(all->context->current->engine, info->name, LI_Z, NULL, 0, lii_doc_receive, &attributes,
                                NULL);
     of.attributes = attributes;
     if (attributes && !process_open_code(all, &of, &code, NULL, &err))

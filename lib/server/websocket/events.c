@@ -54,8 +54,7 @@ static void add(cJSON *single, cJSON *multi, const char *name, const char *value
 {
     cJSON *all = cJSON_GetObjectItemCaseSensitive(multi, name);
 
-    cJSON_DeleteItemFromObjectCaseSensitive(single, name);
-    lii_doc_add_string(single, name, value);
+    lii_doc_set(single, name, cJSON_CreateString(value));
     if (!all)
         all = lii_doc_add_array(multi, name);
     lii_doc_append(all, cJSON_CreateString(value));

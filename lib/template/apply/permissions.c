@@ -137,7 +137,6 @@ void lii_apply_restrict(lii_apply *a, cJSON *input)
     cJSON_DeleteItemFromObjectCaseSensitive(input, "DestinationConfig");
     if (strcmp(a->call->name, "CreateEventSourceMapping") != 0)
         return;
-    cJSON_DeleteItemFromObjectCaseSensitive(input, "Enabled");
-    if (!lii_doc_add_bool(input, "Enabled", 0))
+    if (!lii_doc_set(input, "Enabled", cJSON_CreateBool(0)))
         lii_apply_no_memory(a);
 }

@@ -108,18 +108,10 @@ static li_status create_table(lii_apply *a, cJSON *entry, const cJSON *input)
     return status;
 }
 
-static cJSON *object_with(const char *name, const char *text)
-{
-    cJSON *object = cJSON_CreateObject();
-
-    lii_doc_add_string(object, name, text);
-    return object;
-}
-
 static li_status create_bucket(lii_apply *a, cJSON *entry, const cJSON *input)
 {
     li_status status =
-        call_and_delete(a, "s3", "CreateBucket", object_with("Bucket", lii_member_text(input, "Bucket")));
+        call_and_delete(a, "s3", "CreateBucket", lii_doc_object_with("Bucket", lii_member_text(input, "Bucket")));
 
     (void)entry;
     if ((status == LI_OK || status == LI_E_CONFLICT) &&
@@ -192,7 +184,7 @@ static li_status generate_secret(lii_apply *a, cJSON *request)
 static li_status create_secret(lii_apply *a, cJSON *entry, const cJSON *input)
 {
     cJSON *request = cJSON_Duplicate(input, 1);
-    cJSON *which = object_with("SecretId", lii_member_text(input, "Name"));
+    cJSON *which = lii_doc_object_with("SecretId", lii_member_text(input, "Name"));
     cJSON *output;
     li_status status = lii_apply_call_service(a, "secretsmanager", "DescribeSecret", which, &output);
     int exists = status == LI_OK;
@@ -218,13 +210,13 @@ static li_status create_secret(lii_apply *a, cJSON *entry, const cJSON *input)
 /* Step Functions cannot change the type of a state machine, so one of another type is deleted. */
 static li_status make_way_for_state_machine(lii_apply *a, const char *arn, const char *type, int *exists)
 {
-    cJSON *which = object_with("stateMachineArn", arn);
+    cJSON *which = lii_doc_object_with("stateMachineArn", arn);
     cJSON *output;
     li_status status = lii_apply_call_service(a, "states", "DescribeStateMachine", which, &output);
 
     *exists = status == LI_OK && strcmp(lii_member_text(output, "type"), type) == 0;
     if (lii_member(output, "type") && !*exists)
-        status = call_and_delete(a, "states", "DeleteStateMachine", object_with("stateMachineArn", arn));
+        status = call_and_delete(a, "states", "DeleteStateMachine", lii_doc_object_with("stateMachineArn", arn));
     cJSON_Delete(output);
     cJSON_Delete(which);
     return status;
@@ -243,7 +235,7 @@ static li_status create_state_machine(lii_apply *a, cJSON *entry, const cJSON *i
     (void)entry;
     if (status == LI_E_IO || status == LI_E_TIMEOUT)
         return status;
-    request = object_with("definition", lii_member_text(input, "Definition"));
+    request = lii_doc_object_with("definition", lii_member_text(input, "Definition"));
     if (exists) {
         lii_doc_add_string(request, "stateMachineArn", arn);
         return call_and_delete(a, "states", "UpdateStateMachine", request);

@@ -243,9 +243,7 @@ static void give_variables(const lii_apply *a, cJSON *input)
 
     if (!a->variables && !a->project->variables)
         return;
-    environment = lii_member(input, "Environment");
-    if (!environment)
-        environment = lii_doc_add_object(input, "Environment");
+    environment = lii_doc_ensure_object(input, "Environment");
     set.object = lii_member(environment, "Variables");
     if (!set.object)
         set.object = lii_doc_add_object(environment, "Variables");

@@ -77,14 +77,6 @@ static li_status send_message(const feed *f, const char *name, const char *group
     return li_local_queue_send_message(queue, &message);
 }
 
-static void rename_member(cJSON *map, const char *from, const char *to)
-{
-    cJSON *member = cJSON_DetachItemFromObjectCaseSensitive(map, from);
-
-    if (member)
-        lii_doc_add(map, to, member);
-}
-
 /* A queue gets the notification; or its message, with what was said beside it. */
 static li_status send_notification(const feed *f, const char *name, cJSON *sns)
 {
@@ -105,8 +97,8 @@ static li_status send_notification(const feed *f, const char *name, cJSON *sns)
         }
         return send_message(f, name, "topic", lii_member_text(sns, "Message"), attributes, n);
     }
-    rename_member(sns, "SigningCertUrl", "SigningCertURL");
-    rename_member(sns, "UnsubscribeUrl", "UnsubscribeURL");
+    lii_doc_rename(sns, "SigningCertUrl", "SigningCertURL");
+    lii_doc_rename(sns, "UnsubscribeUrl", "UnsubscribeURL");
     text = cJSON_PrintUnformatted(sns);
     status = text ? send_message(f, name, "topic", text, NULL, 0) : LI_E_NOMEM;
     cJSON_free(text);

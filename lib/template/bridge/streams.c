@@ -11,14 +11,6 @@
 
 enum { CREATION_POLL_MS = 10, CREATION_POLLS_MAX = 3000 };
 
-static cJSON *new_input(const char *name, const char *text)
-{
-    cJSON *input = cJSON_CreateObject();
-
-    lii_doc_add_string(input, name, text);
-    return input;
-}
-
 static const char *get_table_name(const lii_bridge_job *job)
 {
     return lii_member_text(job->state, "Table");
@@ -124,7 +116,8 @@ static li_status ask_for_records(lii_bridge *b, lii_bridge_job *job, const char 
 {
     if (!iterator[0]) /* the shard has ended */
         return LI_OK;
-    return lii_bridge_ask(b, job, "dynamodbstreams", "GetRecords", new_input("ShardIterator", iterator), take_records);
+    return lii_bridge_ask(b, job, "dynamodbstreams", "GetRecords", lii_doc_object_with("ShardIterator", iterator),
+                          take_records);
 }
 
 /* The records are read from the text, because cJSON would cut a string at a NUL character. */
@@ -184,7 +177,7 @@ static li_status read_shard(lii_bridge *b, const cJSON *table, const cJSON *shar
         lii_doc_add_bool(job->state, "IsSkipping", 1);
     if (!lii_doc_is_complete(job->state))
         return LI_E_NOMEM;
-    input = new_input("StreamArn", lii_member_text(table, "StreamArn"));
+    input = lii_doc_object_with("StreamArn", lii_member_text(table, "StreamArn"));
     lii_doc_add_string(input, "ShardId", shard->string);
     lii_doc_add_string(input, "ShardIteratorType", sequence[0] ? "AFTER_SEQUENCE_NUMBER" : "TRIM_HORIZON");
     if (sequence[0])
@@ -267,7 +260,8 @@ static li_status open_stream(lii_bridge *b, lii_bridge_job *job, const char *arn
     if (arn[0] && !lii_doc_add_string(job->state, "StreamArn", arn))
         return LI_E_NOMEM;
     if (arn[0])
-        return lii_bridge_ask(b, job, "dynamodbstreams", "DescribeStream", new_input("StreamArn", arn), take_stream);
+        return lii_bridge_ask(b, job, "dynamodbstreams", "DescribeStream", lii_doc_object_with("StreamArn", arn),
+                              take_stream);
     if (!lii_member(job->state, "LogicalId")) /* the test has created the table without a stream */
         return LI_OK;
     if (lii_json_map_get(b->existing, name))
@@ -285,7 +279,8 @@ static li_status take_table(lii_bridge *b, lii_bridge_job *job, int status, cons
 
 static li_status ask_for_table(lii_bridge *b, lii_bridge_job *job)
 {
-    return lii_bridge_ask(b, job, "dynamodb", "DescribeTable", new_input("TableName", get_table_name(job)), take_table);
+    return lii_bridge_ask(b, job, "dynamodb", "DescribeTable", lii_doc_object_with("TableName", get_table_name(job)),
+                          take_table);
 }
 
 static li_status wait_for_table(lii_bridge *b, lii_bridge_job *job, li_error *err)

@@ -72,9 +72,7 @@ static void add_alias(cJSON *aliases, const char *key, const char *id)
     cJSON *names;
 
     snprintf(group, sizeof group, "%.*s", (int)len, key);
-    names = lii_member(aliases, group);
-    if (!names)
-        names = lii_doc_add_object(aliases, group);
+    names = lii_doc_ensure_object(aliases, group);
     lii_doc_add_string(names, key + len + 1, id);
 }
 

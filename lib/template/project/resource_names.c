@@ -28,8 +28,7 @@ static void take_name(li_project *p, const char *type, const char *name, const l
 
     snprintf(key, sizeof key, "%s %s", type, name);
     taker = lii_json_map_add(p->names->taken, key);
-    cJSON_DeleteItemFromObjectCaseSensitive(taker, "Root");
-    if (!lii_doc_add_number(taker, "Root", root ? (double)(root - p->roots) : -1))
+    if (!lii_doc_set(taker, "Root", cJSON_CreateNumber(root ? (double)(root - p->roots) : -1)))
         p->is_out_of_memory = 1;
 }
 

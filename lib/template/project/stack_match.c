@@ -29,8 +29,7 @@ static void add_vote(li_project *p, lii_json_map *map, const char *value, const 
     cJSON *votes = lii_json_map_add(map, value);
     int merged = merge_votes(read_vote(votes, side), (int)index);
 
-    cJSON_DeleteItemFromObjectCaseSensitive(votes, side);
-    if (!lii_doc_add_number(votes, side, merged))
+    if (!lii_doc_set(votes, side, cJSON_CreateNumber(merged)))
         p->is_out_of_memory = 1;
 }
 
