@@ -40,17 +40,6 @@ static int32_t look(void *user, const li_id *id, const lii_head *head)
     return is_wanted(s->engine, s->job, head) && lii_buf_add(&s->ids, id, sizeof *id) != LI_OK;
 }
 
-static int32_t look_at_row(void *user, li_slice key, li_slice row)
-{
-    lii_head head;
-    li_id id;
-
-    if (key.len != sizeof id || lii_head_read(row, &head) != 0)
-        return 0;
-    memcpy(&id, key.ptr, sizeof id);
-    return look(user, &id, &head);
-}
-
 /* ---- running */
 
 /* One that is still as the job wants it. */
@@ -127,10 +116,7 @@ li_status lii_job_begin(lii_durables *r, const li_id *id, li_durable_job *job, l
     size_t n;
 
     lii_buf_init(&s.ids, r->allocator);
-    if (lii_store_is_given(r->engine))
-        status = lii_heads_each(r, look_at_row, &s);
-    else
-        status = lii_lives_each(r, look, &s);
+    status = lii_executions_each(r, look, &s);
     if (status == LI_OK)
         status = s.ids.status;
     n = s.ids.len / sizeof *id;

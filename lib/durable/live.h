@@ -216,6 +216,9 @@ int lii_head_read(li_slice row, lii_head *head); /* -1: it is damaged */
 int lii_head_runs(li_slice row, li_slice *function, int32_t *pause, int32_t *awaits_others);
 li_status lii_head_version(li_engine *engine, const li_id *id, char version[24]); /* for lii_turns */
 li_status lii_heads_each(lii_durables *r, int32_t (*each)(void *user, li_slice id, li_slice row), void *user);
+/* Each execution: from the store without the damaged ones, or from memory if no store was given. */
+li_status lii_executions_each(lii_durables *r, int32_t (*each)(void *user, const li_id *id, const lii_head *head),
+                              void *user);
 
 /* ---- handler.c: roots */
 li_status lii_root_open(lii_live *live); /* the turn begins; locked */

@@ -114,17 +114,6 @@ static int32_t take_live(void *user, const li_id *id, const lii_head *head)
     return lii_buf_add(&l->entries, &e, sizeof e) != LI_OK;
 }
 
-static int32_t take(void *user, li_slice key, li_slice row)
-{
-    lii_head head;
-    li_id id;
-
-    if (key.len != sizeof id || lii_head_read(row, &head) != 0)
-        return 0;
-    memcpy(&id, key.ptr, sizeof id);
-    return take_live(user, &id, &head);
-}
-
 static int newest_first(const void *a, const void *b)
 {
     const entry *x = a;
@@ -153,10 +142,7 @@ li_status li_durable_each(li_engine *engine, const char *function, size_t functi
     lii_buf_init(&l.entries, r->allocator);
     l.function = lii_slice(function, function_len);
     l.now_ms = lii_durable_now_ms(engine);
-    if (lii_store_is_given(engine))
-        status = lii_heads_each(r, take, &l);
-    else
-        status = lii_lives_each(r, take_live, &l);
+    status = lii_executions_each(r, take_live, &l);
     if (status == LI_OK)
         status = l.entries.status;
     n = status == LI_OK ? l.entries.len / sizeof(entry) : 0;

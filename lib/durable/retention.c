@@ -187,17 +187,6 @@ static int32_t look(void *user, const li_id *id, const lii_head *head)
     return s->paused.status != LI_OK || (!s->function && s->ids.len == AT_ONCE * sizeof *id);
 }
 
-static int32_t look_at_row(void *user, li_slice id, li_slice row)
-{
-    lii_head head;
-    li_id key;
-
-    if (id.len != sizeof key || lii_head_read(row, &head) != 0)
-        return 0;
-    memcpy(&key, id.ptr, sizeof key);
-    return look(user, &key, &head);
-}
-
 static void end_one(lii_live *l, const sweep *s)
 {
     if (s->function) {
@@ -217,10 +206,7 @@ static void end_all(lii_durables *r, sweep *s)
     lii_buf_init(&s->paused, r->allocator);
     if (!s->function)
         li_function_each(r->engine, NULL, 0, SIZE_MAX, note_paused, &s->paused);
-    if (lii_store_is_given(r->engine))
-        lii_heads_each(r, look_at_row, s);
-    else
-        lii_lives_each(r, look, s);
+    lii_executions_each(r, look, s);
     if (!s->function && s->ids.len == AT_ONCE * sizeof(li_id))
         atomic_store(&r->swept_ms, s->now_ms + REST_MS - DAY_MS); /* there may be more */
     for (at = 0; at + sizeof(li_id) <= s->ids.len; at += sizeof(li_id)) {

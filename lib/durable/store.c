@@ -243,6 +243,33 @@ li_status lii_heads_each(lii_durables *r, int32_t (*each)(void *user, li_slice i
     return lii_store_each(r->engine, LII_S("durable"), each, user);
 }
 
+typedef struct head_visit {
+    int32_t (*each)(void *user, const li_id *id, const lii_head *head);
+    void *user;
+} head_visit;
+
+static int32_t visit_head(void *user, li_slice key, li_slice row)
+{
+    const head_visit *visit = user;
+    lii_head head;
+    li_id id;
+
+    if (key.len != sizeof id || lii_head_read(row, &head) != 0)
+        return 0;
+    memcpy(&id, key.ptr, sizeof id);
+    return visit->each(visit->user, &id, &head);
+}
+
+li_status lii_executions_each(lii_durables *r, int32_t (*each)(void *user, const li_id *id, const lii_head *head),
+                              void *user)
+{
+    head_visit visit = { each, user };
+
+    if (!lii_store_is_given(r->engine))
+        return lii_lives_each(r, each, user);
+    return lii_heads_each(r, visit_head, &visit);
+}
+
 size_t lii_name_key(const lii_head *h, char out[LII_NAME_KEY])
 {
     return (size_t)snprintf(out, LII_NAME_KEY, "%s/%s", h->function, h->name);
