@@ -96,13 +96,6 @@ static li_status tell(teller *t)
     return status;
 }
 
-static int32_t note_match(void *user, uint64_t id)
-{
-    (void)id;
-    *(int32_t *)user = 1;
-    return 1;
-}
-
 li_status li_pattern_explain(const li_pattern *pattern, const char *event, size_t len, int32_t *is_match, li_error *err,
                              int32_t (*each)(void *user, const li_pattern_finding *finding), void *user)
 {
@@ -118,7 +111,7 @@ li_status li_pattern_explain(const li_pattern *pattern, const char *event, size_
         return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "%s", li_strerror(status));
     status = lii_matcher_read(lii_pattern_matcher(pattern), t.s, &subject, err);
     if (status == LI_OK) {
-        status = lii_verify(t.s, note_match, &found);
+        status = lii_verify(t.s, lii_note_match, &found);
         if (status == LI_OK) {
             *is_match = found;
             status = tell(&t);

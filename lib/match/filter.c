@@ -273,13 +273,6 @@ static uint32_t misfits(const rule *r, const int32_t forms[NAMES])
     return names & (r->objects | r->texts);
 }
 
-static int32_t note_match(void *user, uint64_t id)
-{
-    (void)id;
-    *(int32_t *)user = 1;
-    return 1;
-}
-
 static li_status filter_passes(void *self, const char *metadata, size_t len, const li_slice data[NAMES], int32_t *is_wanted)
 {
     filter *f = self;
@@ -292,7 +285,7 @@ static li_status filter_passes(void *self, const char *metadata, size_t len, con
         names = misfits(&f->rules[i], forms);
         if (names != 0 && f->data->rule != LI_FILTER_LENIENT)
             continue;
-        status = lii_matcher_match(f->rules[i].without[names], &subject, NULL, note_match, &found);
+        status = lii_matcher_match(f->rules[i].without[names], &subject, NULL, lii_note_match, &found);
         if (status != LI_OK && status != LI_E_NOMEM)
             status = LI_OK; /* what cannot be looked at does not match */
     }

@@ -73,4 +73,7 @@ li_status lii_matcher_match(lii_matcher *m, const lii_subject *subject, li_error
 /* Attributes into a scratch that has begun. */
 li_status lii_walk_attributes(lii_scratch *s, const li_pattern_attribute *attributes, size_t n, li_error *err);
 
+/* A callback for the matches, which sets the int32_t at user to 1 and stops at the first (pattern.c). */
+int32_t lii_note_match(void *user, uint64_t id);
+
 #endif

@@ -65,7 +65,7 @@ void li_pattern_free(li_pattern *pattern)
     lii_matcher_free(&pattern->matcher);
 }
 
-static int32_t note_match(void *user, uint64_t id)
+int32_t lii_note_match(void *user, uint64_t id)
 {
     (void)id;
     *(int32_t *)user = 1;
@@ -75,7 +75,7 @@ static int32_t note_match(void *user, uint64_t id)
 static li_status match(const li_pattern *pattern, const lii_subject *subject, int32_t *is_match, li_error *err)
 {
     int32_t found = 0;
-    li_status status = lii_matcher_match(lii_pattern_matcher(pattern), subject, err, note_match, &found);
+    li_status status = lii_matcher_match(lii_pattern_matcher(pattern), subject, err, lii_note_match, &found);
 
     if (status == LI_OK)
         *is_match = found;
