@@ -4,16 +4,6 @@
 
 enum { ALEXA_MAX = 24576, EDGE_VIEWER_MAX = 40960, EDGE_ORIGIN_MAX = 1048576 };
 
-static int has_failed(li_status status, const li_invoke_result *result)
-{
-    return status != LI_OK || result->function_error != LI_FUNCTION_ERROR_NONE;
-}
-
-static lii_json_value document_of(const li_invoke_result *result)
-{
-    return lii_json_root(result->payload, result->payload_len);
-}
-
 static void refuse(lii_reaction *a, int32_t status, const char *verdict)
 {
     a->status = status;
@@ -75,22 +65,22 @@ LII_ANSWER(lii_ws_answer)
     int64_t code = 0;
 
     lii_reaction_plain(t, status, result, a);
-    if (!has_failed(status, result)) {
-        if (lii_json_i64(lii_json_get(document_of(result), "statusCode", LI_Z), &code) == 0)
+    if (!lii_result_has_failed(status, result)) {
+        if (lii_json_i64(lii_json_get(lii_result_document(result), "statusCode", LI_Z), &code) == 0)
             a->status = code >= 100 && code <= 599 ? (int32_t)code : 502;
-        else if (is_connect && !lii_http_has_default_status(document_of(result)))
+        else if (is_connect && !lii_http_has_default_status(lii_result_document(result)))
             a->status = 502;
         if (a->status == 502 && code != 502)
             lii_reaction_malformed(a, "it must be a JSON object whose statusCode is an integer between 100 and 599");
     }
     if (is_connect)
         a->verdict = a->status >= 200 && a->status < 300 ? "connected" : "refused";
-    if (is_connect && !has_failed(status, result))
-        take_protocol(a, document_of(result));
-    if (has_failed(status, result) || (is_connect && a->status == 502))
+    if (is_connect && !lii_result_has_failed(status, result))
+        take_protocol(a, lii_result_document(result));
+    if (lii_result_has_failed(status, result) || (is_connect && a->status == 502))
         write_failure(o, a);
     else if (lii_json_text_is(type, "MESSAGE", LI_Z) && lii_option_number(t, "routeResponse"))
-        take_body(a, document_of(result));
+        take_body(a, lii_result_document(result));
     else
         lii_buf_clear(&a->body); /* nothing goes back */
     if (lii_json_text_is(type, "DISCONNECT", LI_Z))
@@ -110,11 +100,11 @@ LII_ANSWER(lii_edge_answer)
     char text[4];
 
     lii_reaction_plain(t, status, result, a);
-    if (has_failed(status, result)) {
+    if (lii_result_has_failed(status, result)) {
         refuse(a, status == LI_E_THROTTLED || status == LI_E_TIMEOUT ? 503 : 502, status == LI_OK ? "function-error" : "refused");
         return;
     }
-    document = document_of(result);
+    document = lii_result_document(result);
     code = lii_json_get(document, "status", LI_Z);
     if (is_request && lii_json_get(document, "uri", LI_Z).type == LII_JSON_STRING &&
         lii_json_get(document, "method", LI_Z).type == LII_JSON_STRING) {
@@ -146,11 +136,11 @@ LII_ANSWER(lii_s3batch_answer)
 
     (void)o;
     lii_reaction_plain(t, status, result, a);
-    if (has_failed(status, result)) {
+    if (lii_result_has_failed(status, result)) {
         refuse(a, status == LI_OK ? 502 : a->status, status == LI_E_THROTTLED || status == LI_E_TIMEOUT ? "TemporaryFailure" : "PermanentFailure");
         return;
     }
-    document = document_of(result);
+    document = lii_result_document(result);
     version = lii_json_get(document, "invocationSchemaVersion", LI_Z);
     missing = lii_json_get(document, "treatMissingKeysAs", LI_Z);
     code = lii_json_path(document, "results.0.resultCode", LI_Z);
@@ -172,9 +162,9 @@ LII_ANSWER(lii_alexa_answer)
     lii_json_value document;
 
     lii_reaction_plain(t, status, result, a);
-    if (has_failed(status, result))
+    if (lii_result_has_failed(status, result))
         return;
-    document = document_of(result);
+    document = lii_result_document(result);
     if (result->payload_len > ALEXA_MAX ||
         (lii_json_text_is(lii_occurrence_get(o, "request.type"), "SessionEndedRequest", LI_Z) &&
          lii_json_path(document, "response.outputSpeech", LI_Z).type != LII_JSON_NONE))

@@ -117,4 +117,14 @@ enum { LII_UNSUPPORTED_MAX = 600 };
 int lii_http_is_unsupported(const li_trigger *t);
 li_status lii_http_unsupported(li_trigger *t, const lii_occurrence *o, li_slice event, lii_reaction *a, lii_direct_done done, void *user);
 
+static inline int lii_result_has_failed(li_status status, const li_invoke_result *result)
+{
+    return status != LI_OK || result->function_error != LI_FUNCTION_ERROR_NONE;
+}
+
+static inline lii_json_value lii_result_document(const li_invoke_result *result)
+{
+    return lii_json_root(result->payload, result->payload_len);
+}
+
 #endif

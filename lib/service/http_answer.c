@@ -306,16 +306,6 @@ static void remap(lii_reaction *a)
     lii_buf_fini(&changed);
 }
 
-static int has_failed(li_status status, const li_invoke_result *result)
-{
-    return status != LI_OK || result->function_error != LI_FUNCTION_ERROR_NONE;
-}
-
-static lii_json_value document_of(const li_invoke_result *result)
-{
-    return lii_json_root(result->payload, result->payload_len);
-}
-
 static int add_cookies(lii_reaction *a, lii_json_value cookies)
 {
     static const char name[] = "\"set-cookie\"";
@@ -366,7 +356,7 @@ void lii_rest_answer(const li_trigger *t, const lii_occurrence *o, li_status sta
 {
     int32_t instead;
 
-    if (has_failed(status, result)) {
+    if (lii_result_has_failed(status, result)) {
         lii_gateway_fail(t, o, a, status == LI_E_TIMEOUT ? LII_GATEWAY_TIMEOUT : status != LI_OK ? LII_GATEWAY_REFUSED : LII_GATEWAY_FUNCTION_ERROR,
                          NULL);
         return;
@@ -374,7 +364,7 @@ void lii_rest_answer(const li_trigger *t, const lii_occurrence *o, li_status sta
     if (lii_slice_is(lii_option_text(t, "responseTransferMode"), "STREAM"))
         instead = take_stream(a, result);
     else
-        instead = take_rest(a, document_of(result), lii_http_accepts_binary(t, o->state));
+        instead = take_rest(a, lii_result_document(result), lii_http_accepts_binary(t, o->state));
     if (instead)
         lii_gateway_fail(t, o, a, instead == 502 ? LII_GATEWAY_MALFORMED : LII_GATEWAY_UNDECODABLE, NULL);
     else
@@ -418,9 +408,9 @@ void lii_http_api_answer(const li_trigger *t, const lii_occurrence *o, li_status
         lii_gateway_message(a, 503, "timeout", "Service Unavailable");
     else if (status != LI_OK)
         lii_gateway_message(a, 500, "refused", "Internal Server Error");
-    else if (has_failed(status, result))
+    else if (lii_result_has_failed(status, result))
         lii_gateway_message(a, 500, "function-error", "Internal Server Error");
-    else if (is_1 ? take_rest(a, document_of(result), 1) != 0 : !take_v2(a, document_of(result)))
+    else if (is_1 ? take_rest(a, lii_result_document(result), 1) != 0 : !take_v2(a, lii_result_document(result)))
         lii_gateway_message(a, 500, "malformed", "Internal Server Error");
     else
         lii_gateway_parameters_response(t, o, a);
@@ -474,9 +464,9 @@ void lii_alb_answer(const li_trigger *t, const lii_occurrence *o, li_status stat
     (void)o;
     if (status != LI_OK)
         alb_page(a, 502, status == LI_E_TIMEOUT ? "timeout" : "refused", "502 Bad Gateway");
-    else if (has_failed(status, result))
+    else if (lii_result_has_failed(status, result))
         alb_page(a, 502, "function-error", "502 Bad Gateway");
-    else if (!fits_balancer(a, result) || !take_alb(a, document_of(result), lii_option_number(t, "multiValueHeaders") != 0))
+    else if (!fits_balancer(a, result) || !take_alb(a, lii_result_document(result), lii_option_number(t, "multiValueHeaders") != 0))
         alb_page(a, 502, "malformed", "502 Bad Gateway");
     else
         lii_http_drop_headers(a, is_balancers);
