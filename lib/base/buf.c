@@ -80,6 +80,13 @@ li_status lii_write_to_buf(void *buf, const char *data, size_t len)
     return lii_buf_add(buf, data, len);
 }
 
+void lii_discard(void *unused, const char *data, size_t len)
+{
+    (void)unused;
+    (void)data;
+    (void)len;
+}
+
 li_status lii_buf_add_z(lii_buf *buf, const char *text)
 {
     return lii_buf_add(buf, text, text ? strlen(text) : 0);

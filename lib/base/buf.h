@@ -29,6 +29,7 @@ char *lii_buf_take(lii_buf *buf, size_t *len);    /* the block, now the caller's
 /* Callbacks that append to the buffer in their first argument. The second has the type of li_writer.write. */
 void lii_buf_collect(void *buf, const char *data, size_t len);
 li_status lii_write_to_buf(void *buf, const char *data, size_t len);
+void lii_discard(void *unused, const char *data, size_t len); /* for a caller that needs no data */
 
 /* Empty, no error, memory kept. */
 static inline void lii_buf_clear(lii_buf *buf)

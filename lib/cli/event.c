@@ -5,6 +5,7 @@
 #include <lambdainvoke/lambdainvoke.h>
 #include <lambdainvoke/sample.h>
 
+#include "base/buf.h"
 #include "cli/cli.h"
 
 /* ---- lists */
@@ -35,13 +36,6 @@ static void list(void *user, const li_sample_info *info)
         print_parameters(info);
 }
 
-static void nothing(void *user, const char *data, size_t len)
-{
-    (void)user;
-    (void)data;
-    (void)len;
-}
-
 static int print_list(const char *service)
 {
     li_error err = LI_ERROR_INIT;
@@ -49,7 +43,7 @@ static int print_list(const char *service)
 
     li_event_sample_each(list, &l);
     if (l.n_found == 0) {
-        li_event_sample(NULL, service, LI_Z, "", 0, NULL, 0, nothing, NULL, &err);
+        li_event_sample(NULL, service, LI_Z, "", 0, NULL, 0, lii_discard, NULL, &err);
         return cli_fail("event", "%s; run `lambdainvoke event` to list all services", err.text);
     }
     return cli_flush("event");

@@ -362,13 +362,6 @@ lii_operation *lii_call_next(const lii_execution *x, uint32_t from)
     return found;
 }
 
-static void ignore(void *user, const char *data, size_t len)
-{
-    (void)user;
-    (void)data;
-    (void)len;
-}
-
 /* Whether this host may invoke the function. Of several that share the execution one writes down that it does, and the
  * others leave it to him as long as he lives. A durable function needs none of that: it begins once. */
 static int may_call(lii_live *live, const lii_operation *o)
@@ -379,7 +372,7 @@ static int may_call(lii_live *live, const lii_operation *o)
     if (!r->host[0] || o->called->arn.ptr || lii_slice_is(o->called->host, r->host))
         return 1;
     if (o->called->host.len > 0 &&
-        lii_store_get(r->engine, LII_S(LII_HOSTS), o->called->host, ignore, NULL) != LI_E_NOT_FOUND)
+        lii_store_get(r->engine, LII_S(LII_HOSTS), o->called->host, lii_discard, NULL) != LI_E_NOT_FOUND)
         return 0;
     e = lii_event_of(o, LII_EVENT_INVOKED, lii_durable_now_ms(r->engine));
     e.version = lii_slice(r->host, LI_Z);

@@ -111,13 +111,6 @@ static int32_t take_event(void *user, li_slice key, li_slice row)
     return l->trouble != LI_OK;
 }
 
-static void ignore(void *user, const char *data, size_t len)
-{
-    (void)user;
-    (void)data;
-    (void)len;
-}
-
 /* Damaged rows are left out of what a store gives. One in the middle is missed by its number; for the last one this has
  * to be asked. */
 static li_status check_last(lii_live *l)
@@ -126,8 +119,8 @@ static li_status check_last(lii_live *l)
     li_status status;
 
     lii_row_suffix(l->x.n_events, next);
-    status =
-        lii_store_get(l->registry->engine, lii_event_table(&l->id, table), lii_slice(next, sizeof next), ignore, NULL);
+    status = lii_store_get(l->registry->engine, lii_event_table(&l->id, table), lii_slice(next, sizeof next),
+                           lii_discard, NULL);
     if (status == LI_E_NOT_FOUND)
         return LI_OK;
     if (status == LI_OK)
