@@ -41,11 +41,6 @@ static link_item *item_at(link_search *s, lii_table *table, const void *key, siz
     return NULL;
 }
 
-static void free_items(lii_table *table)
-{
-    lii_table_free_values(table);
-}
-
 static void add_link(link_search *s, const char *kind, li_slice from, const char *to, uint64_t count)
 {
     char key[LINK_KEY];
@@ -181,9 +176,9 @@ static void list_links(lii_request *request)
     li_history_each(s.engine, 0, link_entry, &s);
     if (s.status == LI_OK)
         write_links(request, &s);
-    free_items(&s.links);
+    lii_table_free_values(&s.links);
     lii_senders_fini(&s.senders);
-    free_items(&s.caused);
+    lii_table_free_values(&s.caused);
     if (s.status == LI_OK)
         lii_reply(request, 200);
     else

@@ -459,7 +459,7 @@ static LII_COLD li_status claim_keys(submission *s, li_id *ids, li_error *err)
         if (i == 0)
             a->first_id = id;
         if (is_known) {
-            int is_unique = lii_tail_find(s->events[i].tail, s->events[i].header.tail_len, LI_TAIL_UNIQUE_KEY).len > 0;
+            int is_unique = lii_tail_seek(s->events[i].tail, s->events[i].header.tail_len, LI_TAIL_UNIQUE_KEY).len > 0;
 
             lii_journal(s->engine, LI_STEP_DUPLICATE, &id, a->lanes[i]->name, 0, is_unique ? "unique-key" : "idempotency-key");
             continue;

@@ -8,11 +8,6 @@
 #include "engine/base/journal.h"
 #include "engine/event/event.h"
 
-li_slice lii_tail_find(const char *tail, uint32_t len, uint16_t wanted)
-{
-    return lii_tail_seek(tail, len, wanted);
-}
-
 enum { AGE_MIN_MS = 1000 };      /* no maximum age is shorter */
 
 static uint64_t age_at(const lii_lane *lane, const li_lease *lease, uint64_t now_ms)
@@ -468,8 +463,8 @@ static LII_COLD int is_delayed(lii_lane *lane, const li_lease *lease, uint64_t n
 static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, lii_batch *batch, void (*done)(li_invocation *inv))
 {
     char version[24];
-    li_slice trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
-    li_slice tenant = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TENANT);
+    li_slice trace = lii_tail_seek(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
+    li_slice tenant = lii_tail_seek(lease->tail, lease->header->tail_len, LI_TAIL_TENANT);
     uint64_t now_ms = lii_engine_steady_ms(lane->engine);
     lii_env *env = NULL;
     int32_t detail = LI_DETAIL_NONE;

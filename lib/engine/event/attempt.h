@@ -48,7 +48,6 @@ void lii_dated_follow(li_engine *engine);            /* does nothing unless lii_
 
 /* ---- attempt.c, attempt_fast.c */
 
-li_slice lii_tail_find(const char *tail, uint32_t len, uint16_t wanted); /* one of an event's extras; length 0: it has none */
 void lii_attempt_done(li_invocation *invocation);    /* on_settled of an event: again, or its end */
 
 /* Count one more start of the event, by this invocation. */
@@ -69,7 +68,7 @@ static inline void lii_attempt_begin(li_invocation *inv, lii_lane *lane, const l
     inv->lease_payload = lease->payload;
     inv->lease_tail = lease->tail;
     inv->is_turn = inv->header.function_failures == LII_TURNS;
-    inv->has_unique_key = inv->header.tail_len > 0 && lii_tail_find(lease->tail, inv->header.tail_len, LI_TAIL_UNIQUE_KEY).len > 0;
+    inv->has_unique_key = inv->header.tail_len > 0 && lii_tail_seek(lease->tail, inv->header.tail_len, LI_TAIL_UNIQUE_KEY).len > 0;
     inv->delay_ms = lease->header->tail_len > 0 ? lii_event_delay(lane->engine, lease) : 0;
     atomic_store_explicit(&inv->retry_after_ms, LII_RETRY_BY_POLICY, memory_order_relaxed);
     inv->on_settled = lii_attempt_done;

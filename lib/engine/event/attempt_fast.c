@@ -74,7 +74,7 @@ static li_invocation *begin(fast *f, lii_env *env, const li_lease *lease)
     inv->trace_in = NULL;
     inv->trace_in_len = 0;
     if (header->tail_len) {
-        li_slice trace = lii_tail_find(lease->tail, header->tail_len, LI_TAIL_TRACE);
+        li_slice trace = lii_tail_seek(lease->tail, header->tail_len, LI_TAIL_TRACE);
 
         inv->trace_in = trace.ptr;
         inv->trace_in_len = trace.len;
@@ -189,11 +189,11 @@ static int has_plain_tail(const lii_lane *lane, const li_lease *lease)
 {
     uint32_t len = lease->header->tail_len;
 
-    if (lii_tail_find(lease->tail, len, LI_TAIL_TENANT).len > 0 || lii_tail_find(lease->tail, len, LI_TAIL_DELAY).len > 0)
+    if (lii_tail_seek(lease->tail, len, LI_TAIL_TENANT).len > 0 || lii_tail_seek(lease->tail, len, LI_TAIL_DELAY).len > 0)
         return 0;
-    if (lii_tail_find(lease->tail, len, LI_TAIL_UNIQUE_KEY).len > 0)
+    if (lii_tail_seek(lease->tail, len, LI_TAIL_UNIQUE_KEY).len > 0)
         return 0;
-    return !lii_recursion_stops(lane->function, lii_tail_find(lease->tail, len, LI_TAIL_TRACE));
+    return !lii_recursion_stops(lane->function, lii_tail_seek(lease->tail, len, LI_TAIL_TRACE));
 }
 
 /* Whether the handler has snoozed its event, chosen its retry or reported failed records, or was asked to stop. */

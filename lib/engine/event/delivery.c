@@ -500,7 +500,7 @@ static int has_unique_key(const lii_ending *e)
 {
     if (e->invocation)
         return e->invocation->has_unique_key;
-    return e->tail && lii_tail_find(e->tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY).len > 0;
+    return e->tail && lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY).len > 0;
 }
 
 /* Creates a delivery without its record. Returns NULL if memory runs out, or at limits.deliveries unless delivery.queued is set. */

@@ -312,7 +312,7 @@ static li_status write_row(const lii_ending *e, lii_buf *out)
 li_status lii_failed_encode(const lii_ending *e, lii_failed_rows *rows)
 {
     const li_allocator *allocator = &e->lane->engine->allocator;
-    li_slice unique_key = lii_tail_find(e->tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY);
+    li_slice unique_key = lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY);
     li_slice payload = lii_piece(e->payload, e->payload_len);
     li_status status;
 

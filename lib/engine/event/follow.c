@@ -47,7 +47,7 @@ li_slice lii_sender_of(const li_engine *engine, const li_invoke_options *o)
 
 int lii_is_sent_by(const li_queue_event *event, const li_id *id)
 {
-    li_slice sender = lii_tail_find(event->tail, event->header.tail_len, LI_TAIL_SENDER);
+    li_slice sender = lii_tail_seek(event->tail, event->header.tail_len, LI_TAIL_SENDER);
 
     return sender.len == sizeof id->bytes && memcmp(sender.ptr, id->bytes, sender.len) == 0;
 }
@@ -70,7 +70,7 @@ li_status lii_follow_check(const li_engine *engine, li_error *err)
 
 static void note_sender(void *has_sender, const li_queue_entry *entry)
 {
-    *(int *)has_sender = lii_tail_find(entry->tail, entry->header.tail_len, LI_TAIL_SENDER).len > 0;
+    *(int *)has_sender = lii_tail_seek(entry->tail, entry->header.tail_len, LI_TAIL_SENDER).len > 0;
 }
 
 /* If the queue cannot tell, the predecessor keeps its retries, because a second run is better than none. */

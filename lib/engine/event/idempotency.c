@@ -359,7 +359,7 @@ static li_status take_locked(li_engine *engine, lii_key *key, li_error *err)
 /* Whether an event becomes the successor of the one that has its key, and not a duplicate. */
 static int takes_over_locked(li_engine *engine, const li_queue_event *event, const lii_key *known)
 {
-    if (lii_tail_find(event->tail, event->header.tail_len, LI_TAIL_REPLACE).ptr)
+    if (lii_tail_seek(event->tail, event->header.tail_len, LI_TAIL_REPLACE).ptr)
         return 1;
     return known->is_unique && (lii_is_sent_by(event, &known->id) || lii_is_cancelled_locked(engine, &known->id));
 }
@@ -368,7 +368,7 @@ static int takes_over_locked(li_engine *engine, const li_queue_event *event, con
 static int repeats_stored_run(li_engine *engine, const li_queue_event *event)
 {
     const li_event_header *header = &event->header;
-    li_slice key = lii_tail_find(event->tail, header->tail_len, LI_TAIL_IDEMPOTENCY_KEY);
+    li_slice key = lii_tail_seek(event->tail, header->tail_len, LI_TAIL_IDEMPOTENCY_KEY);
     char text[sizeof header->lane + LI_IDEMPOTENCY_KEY_MAX];
     int is_known;
 
@@ -385,8 +385,8 @@ static int repeats_stored_run(li_engine *engine, const li_queue_event *event)
 li_status lii_key_claim(li_engine *engine, const li_queue_event *event, size_t place, li_id *id, lii_key **claims, int *is_known, li_error *err)
 {
     const li_event_header *header = &event->header;
-    li_slice unique = lii_tail_find(event->tail, header->tail_len, LI_TAIL_UNIQUE_KEY);
-    li_slice key = unique.len > 0 ? unique : lii_tail_find(event->tail, header->tail_len, LI_TAIL_IDEMPOTENCY_KEY);
+    li_slice unique = lii_tail_seek(event->tail, header->tail_len, LI_TAIL_UNIQUE_KEY);
+    li_slice key = unique.len > 0 ? unique : lii_tail_seek(event->tail, header->tail_len, LI_TAIL_IDEMPOTENCY_KEY);
     li_status status = LI_OK;
     lii_key *mine, *known;
 

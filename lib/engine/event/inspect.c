@@ -248,7 +248,7 @@ static void add_entry(void *user, const li_queue_entry *entry)
                             .qualifier = list->lane->qualifier,
                             .payload = entry->payload,
                             .payload_len = header->payload_len,
-                            .unique_key = lii_tail_find(entry->tail, header->tail_len, LI_TAIL_UNIQUE_KEY),
+                            .unique_key = lii_tail_seek(entry->tail, header->tail_len, LI_TAIL_UNIQUE_KEY),
                             .error_type = error.error_type,
                             .error_message = error.error_message,
                             .accepted_ms = lii_engine_date_of(list->engine, header->accepted_ms),

@@ -22,7 +22,7 @@ static int has_shared_successor(const li_engine *engine, const li_lease *lease)
 {
     const lii_sharing *sharing = &engine->sharing;
 
-    if (!sharing->ops || lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_UNIQUE_KEY).len == 0)
+    if (!sharing->ops || lii_tail_seek(lease->tail, lease->header->tail_len, LI_TAIL_UNIQUE_KEY).len == 0)
         return 0;
     return sharing->ops->has_successor(sharing->self, lease->token);
 }
@@ -74,11 +74,11 @@ li_status lii_lease_drop(lii_lane *lane, const li_lease *lease, int32_t drop_rea
 
 void lii_ending_of_lease(lii_ending *ending, lii_lane *lane, const li_lease *lease, lii_lease_move move)
 {
-    li_slice tenant = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TENANT);
+    li_slice tenant = lii_tail_seek(lease->tail, lease->header->tail_len, LI_TAIL_TENANT);
 
     LII_ASSERT(lii_lease_allows(lease, move));
     lii_ending_init(ending, lane, lease->header, lease->token, lease->payload);
-    ending->trace = lii_tail_find(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
+    ending->trace = lii_tail_seek(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
     ending->tail = lease->tail;
     if (tenant.len > 0)
         snprintf(ending->tenant, sizeof ending->tenant, "%.*s", LII_TEXT(tenant));

@@ -59,8 +59,8 @@ static li_status encode_restored_job(li_engine *engine, const lii_quarantined *f
     if (lii_failed_row_write(&row, &to->row) != LI_OK)
         return to->row.status;
     return lii_failed_input_write(lii_piece(from->event.payload, header->payload_len),
-                                  lii_tail_find(tail, header->tail_len, LI_TAIL_TENANT),
-                                  lii_tail_find(tail, header->tail_len, LI_TAIL_UNIQUE_KEY), &to->data);
+                                  lii_tail_seek(tail, header->tail_len, LI_TAIL_TENANT),
+                                  lii_tail_seek(tail, header->tail_len, LI_TAIL_UNIQUE_KEY), &to->data);
 }
 
 static lii_quarantined_kind kind_of_row(const restored_row *row)

@@ -52,7 +52,7 @@ li_status lii_replacement_begin(lii_lane *lane, li_queue_event *event, lii_repla
     if (status != LI_OK)
         return status == LI_E_STATE || status == LI_E_NOT_FOUND ? LI_OK : status;
     *replacement = (lii_replacement){ lane, lease.token, *lease.header,
-                                      lii_tail_find(lease.tail, lease.header->tail_len, LI_TAIL_SENDER) };
+                                      lii_tail_seek(lease.tail, lease.header->tail_len, LI_TAIL_SENDER) };
     lii_key_set_held(lane->engine, &id, 0); /* it keeps its new time */
     event->header.id = id;
     return LI_OK;
@@ -91,7 +91,7 @@ int lii_awaits_predecessor(lii_lane *lane, const li_lease *lease)
 {
     li_engine *engine = lane->engine;
     li_event_header header = *lease->header;
-    int is_follower = lii_tail_find(lease->tail, header.tail_len, LI_TAIL_SENDER).len > 0;
+    int is_follower = lii_tail_seek(lease->tail, header.tail_len, LI_TAIL_SENDER).len > 0;
     li_id predecessor;
 
     while (lii_key_predecessor(engine, &header.id, &predecessor)) {

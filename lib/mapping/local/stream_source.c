@@ -496,11 +496,6 @@ static const li_source_ops ops = { .size = sizeof ops,
 
 /* ---- the JSON of a Kinesis record */
 
-static void add(lii_buf *out, const char *text)
-{
-    lii_buf_add(out, text, strlen(text));
-}
-
 static void write_record(const li_local_stream *s, const lii_shard *shard, lii_stream_record *r,
                          const lii_stream_content *content, lii_buf *out)
 {
@@ -515,25 +510,25 @@ static void write_record(const li_local_stream *s, const lii_shard *shard, lii_s
         return;
     lii_write_digits(r->date_ms / 1000, seconds);
     lii_json_begin(&w, out);
-    add(out, "{\"kinesis\":{\"kinesisSchemaVersion\":\"1.0\",\"partitionKey\":");
+    lii_buf_add_z(out, "{\"kinesis\":{\"kinesisSchemaVersion\":\"1.0\",\"partitionKey\":");
     lii_json_string(&w, key.ptr, key.len);
-    add(out, ",\"sequenceNumber\":\"");
-    add(out, r->sequence_text);
-    add(out, "\"");
+    lii_buf_add_z(out, ",\"sequenceNumber\":\"");
+    lii_buf_add_z(out, r->sequence_text);
+    lii_buf_add_z(out, "\"");
     r->data_at = out->len;
-    add(out, ",\"data\":\"");
+    lii_buf_add_z(out, ",\"data\":\"");
     lii_base64(out, data.ptr, data.len);
-    add(out, "\"");
+    lii_buf_add_z(out, "\"");
     r->data_end = out->len;
-    add(out, ",\"approximateArrivalTimestamp\":");
-    add(out, seconds);
-    add(out, ms);
+    lii_buf_add_z(out, ",\"approximateArrivalTimestamp\":");
+    lii_buf_add_z(out, seconds);
+    lii_buf_add_z(out, ms);
     r->kinesis_end = out->len;
-    add(out, "},\"eventSource\":\"aws:kinesis\",\"eventVersion\":\"1.0\",\"eventID\":\"");
-    add(out, shard->id);
-    add(out, ":");
-    add(out, r->sequence_text);
-    add(out, s->end);
+    lii_buf_add_z(out, "},\"eventSource\":\"aws:kinesis\",\"eventVersion\":\"1.0\",\"eventID\":\"");
+    lii_buf_add_z(out, shard->id);
+    lii_buf_add_z(out, ":");
+    lii_buf_add_z(out, r->sequence_text);
+    lii_buf_add_z(out, s->end);
 }
 
 const lii_stream_kind lii_kind_stream = { "stream/", "kinesis", write_record, &ops, 0, 0 };

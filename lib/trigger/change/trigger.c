@@ -10,11 +10,6 @@
 
 /* ---- adding */
 
-static li_status no_memory(li_error *err)
-{
-    return lii_no_memory(err, "a trigger");
-}
-
 li_status lii_trigger_check_others_locked(lii_triggers *r, const li_trigger *t, const li_trigger *old, int64_t limit, li_error *err)
 {
     const lii_kind_code *code = t->kind->code;
@@ -59,7 +54,7 @@ static li_status install(lii_triggers *r, li_trigger *t, li_trigger *old, int is
 {
     int64_t limit = 0;
     lii_swap swap;
-    li_status status = lii_swap_init(&swap, r, 1) == LI_OK ? LI_OK : no_memory(err);
+    li_status status = lii_swap_init(&swap, r, 1) == LI_OK ? LI_OK : lii_no_memory(err, "a trigger");
 
     li_config_get(r->engine, "limits.triggers", &limit);
     pthread_mutex_lock(&r->locked.lock);
@@ -184,7 +179,7 @@ static li_status add_trigger(li_engine *engine, const lii_trigger_kind *kind, co
 {
     char function[LII_FUNCTION_MAX + 1];
     lii_triggers *r = lii_triggers_get(engine);
-    li_status status = r ? LI_OK : no_memory(err);
+    li_status status = r ? LI_OK : lii_no_memory(err, "a trigger");
     int is_at_start;
 
     snprintf(function, sizeof function, "%.*s", (int)s->function.len, s->function.len > 0 ? s->function.ptr : "");
@@ -233,7 +228,7 @@ li_status li_trigger_update(li_engine *engine, const li_trigger_spec *spec, li_e
         return status;
     r = lii_triggers_get(engine);
     if (!r)
-        return no_memory(err);
+        return lii_no_memory(err, "a trigger");
     lii_settings_catch_up(engine, 1);
     pthread_mutex_lock(&r->changing);
     old = lii_trigger_retain_named(r, s.id);
@@ -306,7 +301,7 @@ li_status li_trigger_set_enabled(li_engine *engine, const char *id, size_t id_le
     if (status == LI_OK) {
         pthread_mutex_lock(&r->locked.lock);
         if (enable_locked(r, t, is_enabled) != LI_OK)
-            status = no_memory(err);
+            status = lii_no_memory(err, "a trigger");
         pthread_mutex_unlock(&r->locked.lock);
         if (status != LI_OK)
             lii_trigger_store(t, !is_enabled, NULL);
