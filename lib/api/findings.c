@@ -178,9 +178,7 @@ static void list_findings(lii_request *request)
         lii_json_close(&w, '}');
     }
     pthread_mutex_unlock(&api->findings.lock);
-    lii_json_close(&w, ']');
-    lii_json_close(&w, '}');
-    lii_reply(request, 200);
+    lii_reply_list_end(request, &w);
 }
 
 const lii_route lii_findings_routes[] = {

@@ -34,6 +34,13 @@ void lii_reply_list(lii_request *request, lii_json_writer *w, const char *name)
     lii_json_open(w, '[');
 }
 
+void lii_reply_list_end(lii_request *request, lii_json_writer *w)
+{
+    lii_json_close(w, ']');
+    lii_json_close(w, '}');
+    lii_reply(request, 200);
+}
+
 void lii_reply_id(lii_request *request, const li_id *id)
 {
     char text[LI_ID_TEXT_SIZE];

@@ -283,6 +283,7 @@ void lii_reply_header(lii_request *request, const char *name, const char *value,
 void lii_reply_id(lii_request *request, const li_id *id);
 /* Begin a body that is a list, {"NAME":[ */
 void lii_reply_list(lii_request *request, lii_json_writer *w, const char *name);
+void lii_reply_list_end(lii_request *request, lii_json_writer *w); /* closes both, and replies with 200 */
 /* Answer with what is in out, JSON. */
 void lii_reply(lii_request *request, int32_t status);
 /* Answer without a body. */

@@ -26,9 +26,7 @@ static void get_faults(lii_request *request)
 
     lii_reply_list(request, &w, "Faults");
     li_faults_report(request->engine, add_fault, &w);
-    lii_json_close(&w, ']');
-    lii_json_close(&w, '}');
-    lii_reply(request, 200);
+    lii_reply_list_end(request, &w);
 }
 
 static void put_faults(lii_request *request)

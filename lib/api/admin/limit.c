@@ -28,9 +28,7 @@ static void get_limits(lii_request *request)
 
     lii_reply_list(request, &w, "Limits");
     li_config_each(request->engine, add_row, &w);
-    lii_json_close(&w, ']');
-    lii_json_close(&w, '}');
-    lii_reply(request, 200);
+    lii_reply_list_end(request, &w);
 }
 
 /* Set what the members say, one after the other, and have them kept; where one is refused, those before it are set back. */

@@ -114,9 +114,7 @@ static void list_topics(lii_request *request)
         lii_reply_error(request, 500, "ServiceException", "Service", "out of memory");
         return;
     }
-    lii_json_close(&w, ']');
-    lii_json_close(&w, '}');
-    lii_reply(request, 200);
+    lii_reply_list_end(request, &w);
 }
 
 const lii_route lii_overview_routes[] = {

@@ -23,9 +23,7 @@ static void list_queues(lii_request *request)
 
     lii_reply_list(request, &w, "Queues");
     li_local_queue_list(request->engine, add_queue, &w);
-    lii_json_close(&w, ']');
-    lii_json_close(&w, '}');
-    lii_reply(request, 200);
+    lii_reply_list_end(request, &w);
 }
 
 /* The options of the queue that the path names. */
@@ -148,9 +146,7 @@ static void get_messages(lii_request *request)
     l.is_fifo = li_local_queue_is_fifo(queue);
     lii_reply_list(request, &w, "Messages");
     li_local_queue_peek_each(queue, MESSAGES_SHOWN, write_message, &l);
-    lii_json_close(&w, ']');
-    lii_json_close(&w, '}');
-    lii_reply(request, 200);
+    lii_reply_list_end(request, &w);
 }
 
 /* With local_queues.auto, a send creates its queue. NULL: the response is an error. */

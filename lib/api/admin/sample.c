@@ -28,9 +28,7 @@ static void list_samples(lii_request *request)
 
     lii_reply_list(request, &w, "Samples");
     li_event_sample_each(write_info, &w);
-    lii_json_close(&w, ']');
-    lii_json_close(&w, '}');
-    lii_reply(request, 200);
+    lii_reply_list_end(request, &w);
 }
 
 enum { VALUES = 64 };

@@ -44,9 +44,7 @@ static void list(lii_request *request, const char *name, int is_log)
 
     lii_reply_list(request, &w, name);
     li_local_stream_each(request->engine, add_stream, &l);
-    lii_json_close(&w, ']');
-    lii_json_close(&w, '}');
-    lii_reply(request, 200);
+    lii_reply_list_end(request, &w);
 }
 
 static void list_streams(lii_request *request)

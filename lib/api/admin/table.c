@@ -26,9 +26,7 @@ static void list_tables(lii_request *request)
 
     lii_reply_list(request, &w, "Tables");
     li_local_stream_each(request->engine, write_table, &w);
-    lii_json_close(&w, ']');
-    lii_json_close(&w, '}');
-    lii_reply(request, 200);
+    lii_reply_list_end(request, &w);
 }
 
 static void put_table(lii_request *request)
