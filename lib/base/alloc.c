@@ -90,6 +90,25 @@ void *lii_realloc(const li_allocator *allocator, void *block, size_t size)
     return ops_of(allocator)->realloc(self_of(allocator), block, size ? size : 1);
 }
 
+void *lii_grow(const li_allocator *allocator, void *array, size_t *cap, size_t n, size_t item_size)
+{
+    size_t new_cap = *cap ? *cap : 16;
+    char *grown;
+
+    if (array && n <= *cap)
+        return array;
+    if (n > SIZE_MAX / 2 / item_size)
+        return NULL;
+    while (new_cap < n)
+        new_cap *= 2;
+    grown = lii_realloc(allocator, array, new_cap * item_size);
+    if (!grown)
+        return NULL;
+    memset(grown + *cap * item_size, 0, (new_cap - *cap) * item_size);
+    *cap = new_cap;
+    return grown;
+}
+
 void lii_free(const li_allocator *allocator, void *block)
 {
     if (block)

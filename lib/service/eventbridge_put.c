@@ -190,19 +190,13 @@ static int32_t collect(void *user, uint64_t id)
 {
     collecting *c = user;
     lii_bus_event *e = c->event;
-    uint64_t *more;
+    uint64_t *ids = lii_grow(c->allocator, e->ids, &e->cap, e->n_ids + 1, sizeof *ids);
 
-    if (e->n_ids == e->cap) {
-        size_t cap = e->cap ? e->cap * 2 : 16;
-
-        more = lii_realloc(c->allocator, e->ids, cap * sizeof *more);
-        if (!more) {
-            c->status = LI_E_NOMEM;
-            return 1;
-        }
-        e->ids = more;
-        e->cap = cap;
+    if (!ids) {
+        c->status = LI_E_NOMEM;
+        return 1;
     }
+    e->ids = ids;
     e->ids[e->n_ids++] = id;
     return 0;
 }

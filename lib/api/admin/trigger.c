@@ -45,20 +45,16 @@ typedef struct merge {
 static void gather_mapping(void *user, const li_mapping_info *info)
 {
     merge *m = user;
+    li_mapping_info *all;
 
     if (m->function.len > 0 && !lii_slice_equal(lii_name_in(info->function), m->function))
         return;
-    if (m->n == m->cap) {
-        size_t cap = m->cap ? m->cap * 2 : 16;
-        li_mapping_info *more = lii_realloc(&lii_malloc_allocator, m->mappings, cap * sizeof *more);
-
-        if (!more) {
-            m->out_of_memory = 1;
-            return;
-        }
-        m->mappings = more;
-        m->cap = cap;
+    all = lii_grow(&lii_malloc_allocator, m->mappings, &m->cap, m->n + 1, sizeof *all);
+    if (!all) {
+        m->out_of_memory = 1;
+        return;
     }
+    m->mappings = all;
     m->mappings[m->n++] = *info;
 }
 

@@ -30,15 +30,11 @@ static void remember(faulty_queue *q, const li_lease *leases, size_t n)
 
     pthread_mutex_lock(&q->lock);
     for (i = 0; i < n; i++) {
-        if (q->n_leases == q->cap) {
-            size_t cap = q->cap ? q->cap * 2 : 64;
-            lease_of *grown = lii_realloc(&lii_malloc_allocator, q->leases, cap * sizeof *grown);
+        lease_of *grown = lii_grow(&lii_malloc_allocator, q->leases, &q->cap, q->n_leases + 1, sizeof *grown);
 
-            if (!grown)
-                break;           /* one that is not remembered cannot be lost */
-            q->leases = grown;
-            q->cap = cap;
-        }
+        if (!grown)
+            break; /* one that is not remembered cannot be lost */
+        q->leases = grown;
         q->leases[q->n_leases].token = leases[i].token;
         q->leases[q->n_leases++].header = *leases[i].header;
     }

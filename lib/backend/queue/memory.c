@@ -5,8 +5,6 @@
 #include "base/number.h"
 #include "base/room.h"
 
-enum { FIRST_LANES = 16 };
-
 /* ---- the table: opening, lanes */
 
 static LII_COLD li_status queue_open(void *self, const li_queue_host *host, li_error *err)
@@ -35,18 +33,14 @@ static LII_COLD li_status queue_open(void *self, const li_queue_host *host, li_e
 
 static LII_COLD li_status lane_room_locked(lii_memory_queue *q)
 {
-    size_t cap = q->locked.cap_lanes ? q->locked.cap_lanes * 2 : FIRST_LANES;
     lii_memory_lane *lanes;
 
-    if (q->locked.n_lanes < q->locked.cap_lanes)
-        return LI_OK;
-    if (q->locked.n_lanes >= UINT32_MAX - 1 || cap > SIZE_MAX / sizeof *lanes)
+    if (q->locked.n_lanes >= UINT32_MAX - 1)
         return LI_E_NOMEM;
-    lanes = lii_realloc(&q->allocator, q->locked.lanes, cap * sizeof *lanes);
-    if (lanes == NULL)
+    lanes = lii_grow(&q->allocator, q->locked.lanes, &q->locked.cap_lanes, q->locked.n_lanes + 1, sizeof *lanes);
+    if (!lanes)
         return LI_E_NOMEM;
     q->locked.lanes = lanes;
-    q->locked.cap_lanes = cap;
     return LI_OK;
 }
 

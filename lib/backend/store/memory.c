@@ -144,20 +144,16 @@ static void row_free(memory_store *s, row *r)
 /* Room in the table for `more` rows beyond those it has. */
 static li_status reserve(memory_store *s, table *t, size_t more)
 {
-    size_t cap = t->cap_rows ? t->cap_rows : 8;
     row **rows;
 
     if (lii_table_reserve(&t->by_key, more) != LI_OK)
         return LI_E_NOMEM;
     if (t->cap_rows - t->n_rows >= more)
         return LI_OK;
-    while (cap < t->n_rows + more)
-        cap *= 2;
-    rows = lii_realloc(&s->allocator, t->rows, cap * sizeof(row *));
+    rows = lii_grow(&s->allocator, t->rows, &t->cap_rows, t->n_rows + more, sizeof(row *));
     if (!rows)
         return LI_E_NOMEM;
     t->rows = rows;
-    t->cap_rows = cap;
     return LI_OK;
 }
 

@@ -28,19 +28,12 @@ void lii_lane_arm_locked(lii_lane *lane, uint64_t due_ns)
 
 static LII_COLD int lanes_grow_locked(li_engine *engine, uint32_t number)
 {
-    size_t n = engine->locked.lanes.n ? engine->locked.lanes.n * 2 : 16;
-    lii_lane **lanes;
+    lii_lane **lanes = lii_grow(&engine->allocator, engine->locked.lanes.by_number, &engine->locked.lanes.n, (size_t)number + 1,
+                                sizeof(lii_lane *));
 
-    if (number < engine->locked.lanes.n)
-        return 0;
-    while (n <= number)
-        n *= 2;
-    lanes = lii_realloc(&engine->allocator, engine->locked.lanes.by_number, n * sizeof(lii_lane *));
     if (!lanes)
         return -1;
-    memset(lanes + engine->locked.lanes.n, 0, (n - engine->locked.lanes.n) * sizeof(lii_lane *));
     engine->locked.lanes.by_number = lanes;
-    engine->locked.lanes.n = n;
     return 0;
 }
 

@@ -16,19 +16,15 @@ enum { MOMENT_MS = 100, REFUSED_MS = 30, YIELD_MS = 10 };
 static lii_pg_credit *credit_of(lii_pg *q, const char *function)
 {
     size_t i;
-    size_t cap = q->lending.cap ? 2 * q->lending.cap : 8;
     lii_pg_credit *credits;
 
     for (i = 0; i < q->lending.n; i++)
         if (strcmp(q->lending.credits[i].name, function) == 0)
             return &q->lending.credits[i];
-    if (q->lending.n == q->lending.cap) {
-        credits = lii_realloc(&q->allocator, q->lending.credits, cap * sizeof *credits);
-        if (!credits)
-            return NULL;
-        q->lending.credits = credits;
-        q->lending.cap = cap;
-    }
+    credits = lii_grow(&q->allocator, q->lending.credits, &q->lending.cap, q->lending.n + 1, sizeof *credits);
+    if (!credits)
+        return NULL;
+    q->lending.credits = credits;
     credits = &q->lending.credits[q->lending.n++];
     memset(credits, 0, sizeof *credits);
     snprintf(credits->name, sizeof credits->name, "%s", function);

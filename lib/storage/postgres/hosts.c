@@ -161,19 +161,15 @@ void lii_pg_host_end(lii_pg *q)
 static lii_pg_watched *watched(lii_pg *q, uint64_t id)
 {
     lii_pg_watched *hosts;
-    size_t i, cap;
+    size_t i;
 
     for (i = 0; i < q->keeping.n_hosts; i++)
         if (q->keeping.hosts[i].id == id)
             return &q->keeping.hosts[i];
-    if (q->keeping.n_hosts == q->keeping.cap_hosts) {
-        cap = q->keeping.cap_hosts ? 2 * q->keeping.cap_hosts : 16;
-        hosts = lii_realloc(&q->allocator, q->keeping.hosts, cap * sizeof *hosts);
-        if (!hosts)
-            return NULL;
-        q->keeping.hosts = hosts;
-        q->keeping.cap_hosts = cap;
-    }
+    hosts = lii_grow(&q->allocator, q->keeping.hosts, &q->keeping.cap_hosts, q->keeping.n_hosts + 1, sizeof *hosts);
+    if (!hosts)
+        return NULL;
+    q->keeping.hosts = hosts;
     hosts = &q->keeping.hosts[q->keeping.n_hosts++];
     hosts->id = id;
     hosts->beat = UINT64_MAX;

@@ -11,7 +11,6 @@ enum { OVERLAP_MS = 3000 };
 li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *number)
 {
     uintptr_t known = (uintptr_t)lii_table_get(&q->locked.names, name, len);
-    size_t cap = q->locked.cap_lanes ? q->locked.cap_lanes * 2 : 64;
     lii_pg_lane *lanes;
     char *copy;
 
@@ -19,13 +18,10 @@ li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *
         *number = (uint32_t)(known - 1);
         return LI_OK;
     }
-    if (q->locked.n_lanes == q->locked.cap_lanes) {
-        lanes = lii_realloc(&q->allocator, q->locked.lanes, cap * sizeof *lanes);
-        if (!lanes)
-            return LI_E_NOMEM;
-        q->locked.lanes = lanes;
-        q->locked.cap_lanes = cap;
-    }
+    lanes = lii_grow(&q->allocator, q->locked.lanes, &q->locked.cap_lanes, q->locked.n_lanes + 1, sizeof *lanes);
+    if (!lanes)
+        return LI_E_NOMEM;
+    q->locked.lanes = lanes;
     copy = lii_copy_text(&q->allocator, name, len);
     if (!copy ||
         lii_table_put(&q->locked.names, copy, len, (void *)(uintptr_t)(q->locked.n_lanes + 1), NULL) != LI_OK) {

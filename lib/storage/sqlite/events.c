@@ -3,8 +3,6 @@
 
 #include "storage/sqlite/sqlite.h"
 
-enum { FIRST_LANES = 16 };
-
 size_t lii_sq_bytes(const lii_sq_event *e)
 {
     return (size_t)e->header.payload_len + e->header.tail_len;
@@ -61,20 +59,14 @@ void lii_sq_unload_locked(lii_sq *q, lii_sq_event *e, uint64_t now_ms)
 
 static li_status lane_room_locked(lii_sq *q)
 {
-    size_t cap = q->locked.cap_lanes ? q->locked.cap_lanes * 2 : FIRST_LANES, i;
     lii_sq_lane *lanes;
 
-    if (q->locked.n_lanes < q->locked.cap_lanes)
-        return LI_OK;
-    if (q->locked.n_lanes >= UINT32_MAX - 1 || cap > SIZE_MAX / sizeof *lanes)
+    if (q->locked.n_lanes >= UINT32_MAX - 1)
         return LI_E_NOMEM;
-    lanes = lii_realloc(&q->allocator, q->locked.lanes, cap * sizeof *lanes);
+    lanes = lii_grow(&q->allocator, q->locked.lanes, &q->locked.cap_lanes, q->locked.n_lanes + 1, sizeof *lanes);
     if (!lanes)
         return LI_E_NOMEM;
     q->locked.lanes = lanes;
-    for (i = q->locked.cap_lanes; i < cap; i++)
-        memset(&lanes[i], 0, sizeof lanes[i]);
-    q->locked.cap_lanes = cap;
     return LI_OK;
 }
 

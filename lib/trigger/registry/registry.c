@@ -38,16 +38,11 @@ void lii_triggers_sort(li_trigger **list, size_t n)
 
 li_status lii_list_reserve_locked(lii_triggers *r, size_t more)
 {
-    size_t cap = 2 * r->locked.count + more + 16;
-    li_trigger **list;
+    li_trigger **list = lii_grow(r->allocator, r->locked.list, &r->locked.cap, r->locked.count + more, sizeof(li_trigger *));
 
-    if (r->locked.count + more <= r->locked.cap)
-        return LI_OK;
-    list = lii_realloc(r->allocator, r->locked.list, cap * sizeof(*list));
     if (!list)
         return LI_E_NOMEM;
     r->locked.list = list;
-    r->locked.cap = cap;
     return LI_OK;
 }
 
