@@ -96,18 +96,11 @@ li_slice lii_request_header_named(const lii_request *request, const char *name, 
 
 int lii_request_query(const lii_request *request, const char *name, char *out, size_t out_size)
 {
-    size_t i = 0, len = strlen(name);
-    li_slice q = request->query;
+    li_slice found = lii_form_find(request->query, name);
 
-    while (i < q.len) {
-        const char *start = q.ptr + i, *end = memchr(start, '&', q.len - i);
-        size_t n = end ? (size_t)(end - start) : q.len - i;
-
-        if (n > len && memcmp(start, name, len) == 0 && start[len] == '=')
-            return lii_percent_decode(lii_slice(start + len + 1, n - len - 1), 1, out, out_size) < 0 ? -1 : 1;
-        i += n + 1;
-    }
-    return 0;
+    if (!found.ptr)
+        return 0;
+    return lii_percent_decode(found, 1, out, out_size) < 0 ? -1 : 1;
 }
 
 /* The parts of a name that is known to be good; of another there is no qualifier. */

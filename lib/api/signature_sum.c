@@ -43,16 +43,12 @@ enum { BETWEEN = 1 };
 
 static char *canonical_pair(li_slice pair)
 {
-    const char *equals = memchr(pair.ptr, '=', pair.len);
-    li_slice halves[2] = { pair, LII_S("") };
+    li_slice halves[2] = { pair, pair };
     char *room = lii_alloc(&lii_malloc_allocator, pair.len + 1);
     lii_buf out;
     int i;
 
-    if (equals) {
-        halves[0].len = (size_t)(equals - pair.ptr);
-        halves[1] = lii_piece(equals + 1, pair.len - halves[0].len - 1);
-    }
+    halves[0] = lii_slice_cut(&halves[1], '=');
     lii_buf_init(&out, &lii_malloc_allocator);
     for (i = 0; room && i < 2; i++) {
         long n = lii_percent_decode(halves[i], 0, room, pair.len + 1);

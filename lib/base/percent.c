@@ -62,3 +62,14 @@ size_t lii_percent_decode_in(li_slice text, int flags, char *out)
     }
     return n;
 }
+
+li_slice lii_form_find(li_slice form, const char *name)
+{
+    while (form.len > 0) {
+        li_slice pair = lii_slice_cut(&form, '&');
+
+        if (lii_slice_skip(&pair, name) && lii_slice_skip(&pair, "="))
+            return pair;
+    }
+    return lii_piece(NULL, 0);
+}

@@ -27,4 +27,7 @@ long lii_percent_decode(li_slice text, int plus_is_space, char *out, size_t out_
 enum { LII_PERCENT_PLUS = 1, LII_PERCENT_STRICT = 2 };
 size_t lii_percent_decode_in(li_slice text, int flags, char *out);
 
+/* The undecoded value of the first NAME=VALUE in a query or a form. Its ptr is NULL if there is none. */
+li_slice lii_form_find(li_slice form, const char *name);
+
 #endif

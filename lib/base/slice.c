@@ -35,6 +35,18 @@ int lii_slice_skip(li_slice *text, const char *prefix)
     return 1;
 }
 
+li_slice lii_slice_cut(li_slice *rest, char mark)
+{
+    const char *at = rest->len > 0 ? memchr(rest->ptr, mark, rest->len) : NULL;
+    li_slice part = lii_piece(rest->ptr, at ? (size_t)(at - rest->ptr) : rest->len);
+
+    if (at)
+        *rest = lii_piece(at + 1, rest->len - part.len - 1);
+    else
+        *rest = lii_piece(rest->ptr + rest->len, 0);
+    return part;
+}
+
 int lii_is_digits(li_slice text)
 {
     size_t i = 0;

@@ -77,6 +77,9 @@ int lii_is_digits(li_slice text);                       /* one or more */
 int lii_is_fifo_name(li_slice name);                    /* of a queue or topic, or its ARN or URL */
 int lii_is_plain(li_slice text, size_t most);    /* 1 to so many of a-z, A-Z, 0-9, - and _, as most names are */
 
+/* Returns the text before the first mark, or all of it. *rest keeps the text after that mark. */
+li_slice lii_slice_cut(li_slice *rest, char mark);
+
 /* Copies text to *at, and advances that. The second adds a NUL, which is not part of the result. */
 li_slice lii_slice_append(char **at, li_slice text);
 li_slice lii_slice_append_z(char **at, li_slice text);

@@ -84,19 +84,10 @@ int lii_sdk_is(const lii_sdk_request *r, const char *service, const char *operat
 
 int lii_sdk_next_pair(li_slice *rest, li_slice *name, li_slice *value)
 {
-    const char *end, *equals;
-
     if (rest->len == 0)
         return 0;
-    end = memchr(rest->ptr, '&', rest->len);
-    *name = lii_piece(rest->ptr, end ? (size_t)(end - rest->ptr) : rest->len);
-    *rest = end ? lii_piece(end + 1, rest->len - name->len - 1) : lii_piece(NULL, 0);
-    equals = memchr(name->ptr, '=', name->len);
-    *value = lii_piece(name->ptr + name->len, 0);
-    if (!equals)
-        return 1;
-    *value = lii_piece(equals + 1, name->len - (size_t)(equals + 1 - name->ptr));
-    name->len = (size_t)(equals - name->ptr);
+    *value = lii_slice_cut(rest, '&');
+    *name = lii_slice_cut(value, '=');
     return 1;
 }
 

@@ -109,17 +109,9 @@ static void join(lii_json_value claim, char separator, lii_buf *out)
 /* Takes the next word from the start of text. Returns 0 at the end. */
 static int next_word(li_slice *text, char separator, li_slice *word)
 {
-    const char *stop = memchr(text->ptr, separator, text->len);
-    size_t n = text->len;
-
     if (text->len == 0)
         return 0;
-    if (stop)
-        n = (size_t)(stop - text->ptr);
-    *word = lii_piece(text->ptr, n);
-    if (stop)
-        n++;
-    *text = lii_piece(text->ptr + n, text->len - n);
+    *word = lii_slice_cut(text, separator);
     return 1;
 }
 

@@ -31,17 +31,15 @@ static size_t count_parameters(li_slice query)
 
 static void split_query(lii_http *h, size_t max)
 {
-    const char *p = h->query.ptr, *end = p + h->query.len;
+    li_slice rest = h->query;
 
-    while (p < end && h->n_parameters < max) {
-        const char *and = memchr(p, '&', (size_t)(end - p)), *stop = and ? and : end;
-        const char *equals = memchr(p, '=', (size_t)(stop - p));
-        lii_pair *pair = &h->parameters[h->n_parameters];
+    while (rest.len > 0 && h->n_parameters < max) {
+        li_slice text = lii_slice_cut(&rest, '&');
 
-        pair->name = lii_slice(p, (size_t)((equals ? equals : stop) - p));
-        pair->value = lii_slice(equals ? equals + 1 : stop, equals ? (size_t)(stop - equals - 1) : 0);
-        h->n_parameters += stop > p;
-        p = stop + 1;
+        if (text.len == 0)
+            continue;
+        h->parameters[h->n_parameters].name = lii_slice_cut(&text, '=');
+        h->parameters[h->n_parameters++].value = text;
     }
 }
 

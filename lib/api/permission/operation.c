@@ -143,19 +143,9 @@ static int read_name_value(lii_json_value value, char name[NAME_SIZE_MAX])
 
 static int read_form_member(li_slice form, const char *member, char value[NAME_SIZE_MAX])
 {
-    size_t len = strlen(member);
-    size_t at = 0;
+    li_slice found = lii_form_find(form, member);
 
-    while (at < form.len) {
-        const char *pair = form.ptr + at;
-        const char *end = memchr(pair, '&', form.len - at);
-        size_t n = end ? (size_t)(end - pair) : form.len - at;
-
-        if (n > len && memcmp(pair, member, len) == 0 && pair[len] == '=')
-            return lii_percent_decode(lii_piece(pair + len + 1, n - len - 1), 1, value, NAME_SIZE_MAX) > 0;
-        at += n + 1;
-    }
-    return 0;
+    return found.ptr && lii_percent_decode(found, 1, value, NAME_SIZE_MAX) > 0;
 }
 
 /* Needs the action for each resource that a member names, and returns their number. body has the type NONE for a

@@ -33,20 +33,15 @@ static int allows(lii_json_value list, li_slice word, int is_pattern)
 
 static int allows_all(lii_json_value list, li_slice words)
 {
-    size_t i = 0;
-    size_t n;
+    while (words.len > 0) {
+        li_slice word = lii_slice_cut(&words, ',');
 
-    while (i < words.len) {
-        const char *comma = memchr(words.ptr + i, ',', words.len - i);
-
-        n = comma ? (size_t)(comma - words.ptr) : words.len;
-        while (i < n && words.ptr[i] == ' ')
-            i++;
-        while (n > i && words.ptr[n - 1] == ' ')
-            n--;
-        if (n > i && !allows(list, lii_slice(words.ptr + i, n - i), 0))
+        while (word.len > 0 && word.ptr[0] == ' ')
+            word = lii_piece(word.ptr + 1, word.len - 1);
+        while (word.len > 0 && word.ptr[word.len - 1] == ' ')
+            word.len--;
+        if (word.len > 0 && !allows(list, word, 0))
             return 0;
-        i = comma ? (size_t)(comma - words.ptr) + 1 : words.len;
     }
     return 1;
 }

@@ -38,19 +38,6 @@ static void endpoints_free(void *user)
 
 /* ---- a URI */
 
-/* What stands before the first of a mark, which is taken off with it; all of the rest if there is none. */
-static li_slice cut(li_slice *rest, char mark)
-{
-    const char *at = rest->len > 0 ? memchr(rest->ptr, mark, rest->len) : NULL;
-    li_slice part = lii_piece(rest->ptr, at ? (size_t)(at - rest->ptr) : rest->len);
-
-    if (at)
-        *rest = lii_piece(at + 1, rest->len - part.len - 1);
-    else
-        *rest = lii_piece(rest->ptr + rest->len, 0);
-    return part;
-}
-
 static int keep(li_slice text, char out[TEXT])
 {
     return lii_percent_decode(text, 0, out, TEXT) >= 0;
@@ -70,16 +57,16 @@ static int read_port(li_slice text, uint32_t *port)
 /* HOST, HOST:PORT, [::1]:PORT */
 int lii_broker_take_host(li_slice *hosts, char name[LII_BROKER_HOST], uint32_t *port)
 {
-    li_slice text = cut(hosts, ',');
+    li_slice text = lii_slice_cut(hosts, ',');
     li_slice host;
 
     if (text.len > 0 && text.ptr[0] == '[') {
         text = lii_piece(text.ptr + 1, text.len - 1);
-        host = cut(&text, ']');
+        host = lii_slice_cut(&text, ']');
         if (text.len > 0 && text.ptr[0] == ':')
             text = lii_piece(text.ptr + 1, text.len - 1);
     } else {
-        host = cut(&text, ':');
+        host = lii_slice_cut(&text, ':');
     }
     return host.len > 0 && keep(host, name) && (text.len == 0 || read_port(text, port));
 }
@@ -104,17 +91,17 @@ static int read_uri(li_slice rest, endpoint *p)
     li_slice query = rest;
     li_slice path, who, host;
 
-    rest = cut(&query, '?');
+    rest = lii_slice_cut(&query, '?');
     path = rest;
-    host = cut(&path, '/');
+    host = lii_slice_cut(&path, '/');
     if (memchr(host.ptr, '@', host.len)) {
-        who = cut(&host, '@');
-        if (!keep(cut(&who, ':'), p->user) || !keep(who, p->password))
+        who = lii_slice_cut(&host, '@');
+        if (!keep(lii_slice_cut(&who, ':'), p->user) || !keep(who, p->password))
             return 0;
     }
     while (query.len > 0) {
-        li_slice value = cut(&query, '&');
-        li_slice name = cut(&value, '=');
+        li_slice value = lii_slice_cut(&query, '&');
+        li_slice name = lii_slice_cut(&value, '=');
         char *file = NULL;
 
         if (lii_slice_is(name, "cacertfile"))
