@@ -1,6 +1,8 @@
 /* file.c - implements file.h on the platform layer. */
 #include "base/file.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/io.h"
@@ -118,6 +120,17 @@ int lii_file_exists(const char *path, lii_file_info *info)
     if (info)
         *info = (lii_file_info){ found.type == LII_OS_FOLDER, found.size, found.modified_ns };
     return 1;
+}
+
+int lii_path_exists(const char *format, ...)
+{
+    char path[2 * LII_PATH_SIZE];
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(path, sizeof path, format, arguments);
+    va_end(arguments);
+    return lii_file_exists(path, NULL);
 }
 
 typedef struct suffix_filter {

@@ -27,6 +27,7 @@ int64_t lii_file_read_start(const char *path, void *data, size_t len);
 int lii_file_begins_with(const char *path, const char *prefix); /* a prefix of at most 64 bytes */
 /* Returns 1 if the path exists. info may be NULL. */
 int lii_file_exists(const char *path, lii_file_info *info);
+int lii_path_exists(const char *format, ...) __attribute__((format(printf, 1, 2))); /* the same for a formatted path */
 /* Call each() with the name of every entry of a folder that ends in suffix. */
 void lii_folder_each(const char *folder, const char *suffix, void (*each)(void *user, const char *name), void *user);
 

@@ -48,7 +48,6 @@ static const char *find_subfolder(const li_template_call *call, const li_project
 {
     cJSON *code = strcmp(call->name, "PublishLayerVersion") == 0 ? cJSON_Parse(call->code) : NULL;
     const char *subfolder = "";
-    char path[PATH_MAX + 20];
 
     if (strncmp(member_text(code, "BuildMethod"), "python", 6) == 0)
         subfolder = "python";
@@ -57,8 +56,7 @@ static const char *find_subfolder(const li_template_call *call, const li_project
     cJSON_Delete(code);
     if (!subfolder[0] || !location->folder[0] || strstr(location->folder, "/.aws-sam/"))
         return "";
-    snprintf(path, sizeof path, "%s/%s", location->folder, subfolder);
-    if ((is_given || !location->packages[0]) && access(path, F_OK) == 0)
+    if ((is_given || !location->packages[0]) && lii_path_exists("%s/%s", location->folder, subfolder))
         return "";
     return subfolder;
 }

@@ -182,12 +182,10 @@ static li_status add_row(void *user, const char *table, const char *key, const c
 static li_status read_directory(const server_context *context, stored_rows *rows, identity *stored, li_error *err)
 {
     const server_options *o = &context->options;
-    char path[PATH_MAX];
     int is_complete;
     char *text;
 
-    snprintf(path, sizeof path, "%s/lambdainvoke.db", o->data);
-    if (access(path, F_OK) != 0)
+    if (!lii_path_exists("%s/lambdainvoke.db", o->data))
         return LI_OK;
     text = stored_read_file(o, "identity.json");
     is_complete = parse_identity(text, stored) && (stored->values[IDENTITY_STACK_NAME][0] || !o->template);

@@ -161,12 +161,10 @@ static int may_be_private(const packer *p)
 static int is_virtual_environment(const packer *p)
 {
     const char *name = p->files.name;
-    char marker[PATH_MAX + sizeof "/pyvenv.cfg"];
 
     if (strcmp(name, "venv") != 0 && strcmp(name, ".venv") != 0)
         return 0;
-    snprintf(marker, sizeof marker, "%s/pyvenv.cfg", p->files.path);
-    return access(marker, F_OK) == 0;
+    return lii_path_exists("%s/pyvenv.cfg", p->files.path);
 }
 
 static void warn_of_virtual_environment(packer *p)

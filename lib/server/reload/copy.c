@@ -88,21 +88,13 @@ static int copy_link(tree_copy *c, const copy_entry *e, int depth)
     return add_link(c, target, e);
 }
 
-static int has_file(const char *folder, const char *name)
-{
-    char path[PATH_MAX + 20];
-
-    snprintf(path, sizeof path, "%s/%s", folder, name);
-    return access(path, F_OK) == 0;
-}
-
 /* These folders are large, and no output: a virtual environment, a cache such as Cargo's target, and the packages that
  * were installed before the first build. */
 static int stays_in_place(const tree_copy *c, const walk *w)
 {
     if (strcmp(w->below, "node_modules") == 0)
         return sources_time_ns(&w->info.st_ctim) < c->installed_ns;
-    return has_file(w->path, "pyvenv.cfg") || has_file(w->path, "CACHEDIR.TAG");
+    return lii_path_exists("%s/pyvenv.cfg", w->path) || lii_path_exists("%s/CACHEDIR.TAG", w->path);
 }
 
 static int copy_current(tree_copy *c, walk *w)

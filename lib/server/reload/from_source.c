@@ -259,7 +259,7 @@ static int is_never_deployed(const char *path)
 /* The scripts of a CDK app are its stacks, even if the app is in the folder of a function. */
 static int is_in_source_folder(const pipeline *p, const char *path)
 {
-    char folder[PATH_MAX], settings[PATH_MAX + 20];
+    char folder[PATH_MAX];
     char *slash;
 
     if (!sources_has_extension(path, SOURCES_SCRIPTS) || strncmp(strrchr(path, '/'), "/serverless.", 12) == 0)
@@ -267,8 +267,7 @@ static int is_in_source_folder(const pipeline *p, const char *path)
     snprintf(folder, sizeof folder, "%s", path);
     while ((slash = strrchr(folder, '/')) != NULL) {
         *slash = '\0';
-        snprintf(settings, sizeof settings, "%s/cdk.json", folder);
-        if (access(settings, F_OK) == 0)
+        if (lii_path_exists("%s/cdk.json", folder))
             return 0;
         if (set_has(&p->from_source.folders, folder))
             return 1;

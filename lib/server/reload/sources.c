@@ -88,7 +88,6 @@ int sources_is_output_folder(const char *path)
 static int is_output_of_typescript(const char *path)
 {
     size_t len = strlen(path);
-    char source[PATH_MAX + 10];
 
     if (len > 5 && strcmp(path + len - 5, ".d.ts") == 0)
         len -= 5;
@@ -96,8 +95,7 @@ static int is_output_of_typescript(const char *path)
         len -= 3;
     else
         return 0;
-    snprintf(source, sizeof source, "%.*s.ts", (int)len, path);
-    return access(source, F_OK) == 0;
+    return lii_path_exists("%.*s.ts", (int)len, path);
 }
 
 int sources_is_dotenv(const char *path)

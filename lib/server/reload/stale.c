@@ -50,33 +50,25 @@ static int is_of_sam(const li_project_code *location, origin *o)
 
 static int has_chalice_beside(const char *folder)
 {
-    char path[PATH_MAX + 20];
-
-    snprintf(path, sizeof path, "%s/../.chalice", folder);
-    return lii_file_exists(path, NULL);
+    return lii_path_exists("%s/../.chalice", folder);
 }
 
 /* Whatever its name, the output folder of CDK has a file cdk.out. */
 static int is_of_cdk(const char *folder)
 {
-    char path[PATH_MAX + 20];
-
-    snprintf(path, sizeof path, "%s/cdk.out", folder);
-    return strcmp(strrchr(folder, '/'), "/cdk.out") == 0 || lii_file_exists(path, NULL);
+    return strcmp(strrchr(folder, '/'), "/cdk.out") == 0 || lii_path_exists("%s/cdk.out", folder);
 }
 
 /* The length of the nearest folder above that has a cdk.json, or else of the parent folder. */
 static size_t find_cdk_app(const char *folder)
 {
     size_t parent = (size_t)(strrchr(folder, '/') - folder);
-    char path[PATH_MAX + 20];
     size_t len;
 
     for (len = parent; len > 0; len--) {
         if (folder[len] != '/')
             continue;
-        snprintf(path, sizeof path, "%.*s/cdk.json", (int)len, folder);
-        if (lii_file_exists(path, NULL))
+        if (lii_path_exists("%.*s/cdk.json", (int)len, folder))
             return len;
     }
     return parent;

@@ -170,12 +170,10 @@ static const local_code *await_local_code(runtimes *all, const char *key)
 static const char *find_bundled_handler(const char *folder, const char *handler)
 {
     const char *name = strrchr(handler, '/');
-    char path[2 * PATH_TEXT];
 
     if (!name || handler[0] == '/')
         return handler;
-    snprintf(path, sizeof path, "%s/%.*s", folder, (int)(name - handler), handler);
-    return access(path, F_OK) == 0 ? handler : name + 1;
+    return lii_path_exists("%s/%.*s", folder, (int)(name - handler), handler) ? handler : name + 1;
 }
 
 static const char *find_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err)
@@ -313,12 +311,11 @@ static void drop_missing_wrapper(process_spec *of, li_runtime *log)
     cJSON *environment = cJSON_GetObjectItemCaseSensitive(of->attributes, "Environment");
     cJSON *variables = cJSON_GetObjectItemCaseSensitive(environment, "Variables");
     const char *wrapper = member_text(variables, "AWS_LAMBDA_EXEC_WRAPPER");
-    char path[2 * PATH_TEXT], text[500];
+    char text[500];
 
     if (strncmp(wrapper, "/opt/", 5) != 0 || command_is_in_package(of->runtime))
         return;
-    snprintf(path, sizeof path, "%s/%s", of->merged, wrapper + 5);
-    if (of->merged[0] && access(path, F_OK) == 0)
+    if (of->merged[0] && lii_path_exists("%s/%s", of->merged, wrapper + 5))
         return;
     snprintf(text, sizeof text,
              "No layer has the wrapper script %.300s, so the function runs without it (--keep-going)\n", wrapper);

@@ -87,11 +87,8 @@ static int describe_file(handler_file *file, const char *runtime, const char *ha
 
 static int is_in_folder(const handler_file *file, const char *folder, const char *subfolder)
 {
-    char path[2 * PATH_TEXT];
-
     for (const char *const *extension = file->extensions; folder[0] && *extension; extension++) {
-        snprintf(path, sizeof path, "%s/%s/%s%s", folder, subfolder, file->name, *extension);
-        if (access(path, F_OK) == 0)
+        if (lii_path_exists("%s/%s/%s%s", folder, subfolder, file->name, *extension))
             return 1;
     }
     return 0;

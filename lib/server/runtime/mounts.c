@@ -365,10 +365,7 @@ int mounts_has_outside_link(const char *folder)
 
 static int has_entry(const char *folder, size_t len, const char *name)
 {
-    char path[PATH_TEXT + 20];
-
-    snprintf(path, sizeof path, "%.*s/%s", (int)len, folder, name);
-    return access(path, F_OK) == 0;
+    return lii_path_exists("%.*s/%s", (int)len, folder, name);
 }
 
 int mounts_needs_parent_packages(const char *folder)

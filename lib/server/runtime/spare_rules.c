@@ -50,10 +50,7 @@ static int may_preload(const process_spec *of)
 
 static int has_file(const char *folder, const char *below, const char *name)
 {
-    char path[2 * PATH_TEXT];
-
-    snprintf(path, sizeof path, "%s%s/%s", folder, below, name);
-    return folder[0] && access(path, F_OK) == 0;
+    return folder[0] && lii_path_exists("%s%s/%s", folder, below, name);
 }
 
 /* Python imports these at its start, from the folders that variables.c puts on PYTHONPATH. */

@@ -92,10 +92,7 @@ static int is_script(const char *runtime)
 
 static int has_file(const lii_code_source *s, const char *name)
 {
-    char path[LII_PATH_SIZE + 200];
-
-    snprintf(path, sizeof path, "%s/%.190s", s->real, name);
-    return lii_file_exists(path, NULL);
+    return lii_path_exists("%s/%.190s", s->real, name);
 }
 
 static void note_found(void *user, const char *name)

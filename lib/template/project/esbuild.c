@@ -27,17 +27,14 @@ static void add_esbuild_option(cJSON *arguments, const char *option, const char 
 /* A name without an extension means TypeScript first. */
 static const char *find_missing_extension(const char *source, const char *name, size_t len)
 {
-    char path[2 * LII_PATH_SIZE];
     size_t i;
 
     for (i = len; i > 0 && name[i - 1] != '/'; i--)
         if (name[i - 1] == '.')
             return "";
-    snprintf(path, sizeof path, "%s/%.*s.ts", source, (int)len, name);
-    if (lii_file_exists(path, NULL))
+    if (lii_path_exists("%s/%.*s.ts", source, (int)len, name))
         return ".ts";
-    snprintf(path, sizeof path, "%s/%.*s.js", source, (int)len, name);
-    return lii_file_exists(path, NULL) ? ".js" : ".ts";
+    return lii_path_exists("%s/%.*s.js", source, (int)len, name) ? ".js" : ".ts";
 }
 
 /* The prefix keeps a name from being read as an option. */
