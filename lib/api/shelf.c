@@ -136,26 +136,14 @@ void lii_shelf_close(lii_shelf *shelf)
 static int write_file(lii_shelf *shelf, const char *name, const char *data, size_t len)
 {
     char path[PATH_SIZE], beside[PATH_SIZE];
-    int file, got, closed;
+    int file;
 
     if (!path_of(shelf, name, "", path) || !path_of(shelf, name, ".part", beside))
         return -ENAMETOOLONG;
     file = lii_io_open(&shelf->io, beside, O_WRONLY | O_CREAT | O_TRUNC, 0600);
     if (file < 0)
         return file;
-    got = lii_io_pwrite(&shelf->io, file, data, len, 0);
-    if (got == 0)
-        got = lii_io_sync(&shelf->io, file);
-    closed = lii_io_close(&shelf->io, file);
-    if (got == 0 && closed != -EINTR)
-        got = closed;
-    if (got == 0)
-        got = lii_io_rename(&shelf->io, beside, path);
-    if (got < 0)
-        lii_io_unlink(&shelf->io, beside);
-    if (got < 0)
-        return got;
-    return lii_io_sync_parent(&shelf->io, path);
+    return lii_io_publish(&shelf->io, file, lii_piece(data, len), beside, path);
 }
 
 static li_status refuse_full(const lii_shelf *shelf, const char *name, li_error *err)

@@ -233,6 +233,24 @@ int lii_io_sync_parent(const lii_io *io, const char *path)
     return got;
 }
 
+int lii_io_publish(const lii_io *io, int file, li_slice data, const char *beside, const char *path)
+{
+    int got = lii_io_pwrite(io, file, data.ptr, data.len, 0);
+    int closed;
+
+    if (got == 0)
+        got = lii_io_sync(io, file);
+    closed = lii_io_close(io, file);
+    if (got == 0 && closed != -EINTR)
+        got = closed;
+    if (got == 0)
+        got = lii_io_rename(io, beside, path);
+    if (got >= 0)
+        return lii_io_sync_parent(io, path);
+    lii_io_unlink(io, beside);
+    return got;
+}
+
 li_status lii_io_status(int error)
 {
     switch (error < 0 ? -error : error) {

@@ -27,6 +27,8 @@ int lii_io_rename(const lii_io *io, const char *from, const char *to);
 int lii_io_unlink(const lii_io *io, const char *path);
 int lii_io_make_directory(const lii_io *io, const char *path, unsigned mode);
 int lii_io_sync_parent(const lii_io *io, const char *path); /* of the directory that path is in; path has less than 4096 bytes */
+/* Writes, syncs and closes the file that is open at `beside`, and renames it to path. After an error before that, it is removed. */
+int lii_io_publish(const lii_io *io, int file, li_slice data, const char *beside, const char *path);
 
 /* The status of a number of errno.h, of either sign. */
 li_status lii_io_status(int error);

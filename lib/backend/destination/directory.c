@@ -76,7 +76,7 @@ static int open_beside(directory *d, char *path, const char *beside)
 static li_status write_record(directory *d, const li_record *record)
 {
     char path[PATH_SIZE], beside[PATH_SIZE + 8];
-    int file, got, closed;
+    int file;
 
     if (key_of(d->root, record, path) != 0)
         return LI_E_TOO_LARGE;
@@ -84,19 +84,7 @@ static li_status write_record(directory *d, const li_record *record)
     file = open_beside(d, path, beside);
     if (file < 0)
         return lii_io_status(file);
-    got = lii_io_pwrite(&d->io, file, record->body.ptr, record->body.len, 0);
-    if (got == 0)
-        got = lii_io_sync(&d->io, file);
-    closed = lii_io_close(&d->io, file);
-    if (got == 0 && closed != -EINTR)
-        got = closed;
-    if (got == 0)
-        got = lii_io_rename(&d->io, beside, path);
-    if (got < 0)
-        lii_io_unlink(&d->io, beside);
-    else
-        got = lii_io_sync_parent(&d->io, path);
-    return lii_io_status(got);
+    return lii_io_status(lii_io_publish(&d->io, file, record->body, beside, path));
 }
 
 static li_status directory_put(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)
