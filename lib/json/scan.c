@@ -211,30 +211,6 @@ static uint32_t read_unicode(bytes p, bytes end, bytes *next)
     return code;
 }
 
-static size_t encode(uint32_t code, char out[4])
-{
-    if (code < 0x80) {
-        out[0] = (char)code;
-        return 1;
-    }
-    if (code < 0x800) {
-        out[0] = (char)(0xC0 | code >> 6);
-        out[1] = (char)(0x80 | (code & 0x3F));
-        return 2;
-    }
-    if (code < 0x10000) {
-        out[0] = (char)(0xE0 | code >> 12);
-        out[1] = (char)(0x80 | (code >> 6 & 0x3F));
-        out[2] = (char)(0x80 | (code & 0x3F));
-        return 3;
-    }
-    out[0] = (char)(0xF0 | code >> 18);
-    out[1] = (char)(0x80 | (code >> 12 & 0x3F));
-    out[2] = (char)(0x80 | (code >> 6 & 0x3F));
-    out[3] = (char)(0x80 | (code & 0x3F));
-    return 4;
-}
-
 /* What an escape means: p is behind the backslash. */
 static size_t read_escape(bytes p, bytes end, bytes *next, int keeps_lone, char out[4])
 {
@@ -244,7 +220,7 @@ static size_t read_escape(bytes p, bytes end, bytes *next, int keeps_lone, char 
     if (p < end && *p == 'u') {
         uint32_t code = read_unicode(p, end, next);
 
-        return encode(!keeps_lone && code >= 0xD800 && code <= 0xDFFF ? 0xFFFD : code, out);
+        return lii_utf8_encode(!keeps_lone && code >= 0xD800 && code <= 0xDFFF ? 0xFFFD : code, out);
     }
     *next = p < end ? p + 1 : p;
     if (p == end)

@@ -4,6 +4,7 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "match/fold_table.h"
 
 enum { FORM_SIZE = 12 };  /* three letters at most, three bytes each, or one of four */
@@ -33,27 +34,7 @@ static uint32_t decode(const char *p, size_t n, size_t *len)
 
 static void add_letter(form *f, uint32_t letter)
 {
-    unsigned char *out = (unsigned char *)f->bytes + f->len;
-
-    if (letter < 0x80) {
-        out[0] = (unsigned char)letter;
-        f->len += 1;
-    } else if (letter < 0x800) {
-        out[0] = (unsigned char)(0xC0 | letter >> 6);
-        out[1] = (unsigned char)(0x80 | (letter & 0x3F));
-        f->len += 2;
-    } else if (letter < 0x10000) {
-        out[0] = (unsigned char)(0xE0 | letter >> 12);
-        out[1] = (unsigned char)(0x80 | (letter >> 6 & 0x3F));
-        out[2] = (unsigned char)(0x80 | (letter & 0x3F));
-        f->len += 3;
-    } else {
-        out[0] = (unsigned char)(0xF0 | letter >> 18);
-        out[1] = (unsigned char)(0x80 | (letter >> 12 & 0x3F));
-        out[2] = (unsigned char)(0x80 | (letter >> 6 & 0x3F));
-        out[3] = (unsigned char)(0x80 | (letter & 0x3F));
-        f->len += 4;
-    }
+    f->len += lii_utf8_encode(letter, f->bytes + f->len);
 }
 
 static const fold_special *special_of(uint32_t letter)
