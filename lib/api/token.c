@@ -158,17 +158,7 @@ static void complete_token(token_draft *d, uint64_t now)
 /* Appends text in base64url without padding. */
 static void add_token_segment(lii_buf *out, const char *text)
 {
-    size_t start = out->len;
-
-    lii_base64(out, text, strlen(text));
-    while (out->len > start && out->data[out->len - 1] == '=')
-        out->len--;
-    for (size_t i = start; i < out->len; i++) {
-        if (out->data[i] == '+')
-            out->data[i] = '-';
-        if (out->data[i] == '/')
-            out->data[i] = '_';
-    }
+    lii_base64_url(out, text, strlen(text));
 }
 
 static void reply_with_token(lii_request *request, const char *claims)

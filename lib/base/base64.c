@@ -29,6 +29,20 @@ void lii_base64(lii_buf *out, const char *data, size_t len)
         to[2] = '=';
 }
 
+void lii_base64_url(lii_buf *out, const char *data, size_t len)
+{
+    size_t i = out->len;
+
+    lii_base64(out, data, len);
+    for (; i < out->len && out->data[i] != '='; i++) {
+        if (out->data[i] == '+')
+            out->data[i] = '-';
+        else if (out->data[i] == '/')
+            out->data[i] = '_';
+    }
+    out->len = i;
+}
+
 static int value(char c)
 {
     if (c >= 'A' && c <= 'Z')

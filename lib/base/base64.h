@@ -6,6 +6,8 @@
 
 /* Append data as digits, padded to a multiple of four. */
 void lii_base64(lii_buf *out, const char *data, size_t len);
+/* The same with the alphabet of URLs, and without padding (section 5). */
+void lii_base64_url(lii_buf *out, const char *data, size_t len);
 
 /* Digits back into bytes: at most three quarters of len, at out, which may be text itself. The padding is whole, or not there
  * at all, which clients leave out; bits beyond the last byte are not looked at. SIZE_MAX: it is not base64. */

@@ -151,6 +151,18 @@ LII_COLD li_status lii_buf_addf(lii_buf *buf, const char *format, ...)
     return LI_OK;
 }
 
+void lii_buf_add_shell_word(lii_buf *out, const char *word, size_t len)
+{
+    lii_buf_add_byte(out, '\'');
+    for (size_t i = 0; i < len; i++) {
+        if (word[i] == '\'')
+            lii_buf_add_z(out, "'\\''");
+        else
+            lii_buf_add(out, word + i, 1);
+    }
+    lii_buf_add_byte(out, '\'');
+}
+
 LII_COLD char *lii_buf_take(lii_buf *buf, size_t *len)
 {
     char *data = buf->data;

@@ -24,6 +24,7 @@ li_status lii_buf_add_byte(lii_buf *buf, char byte);
 li_status lii_buf_add_u64(lii_buf *buf, uint64_t number);
 li_status lii_buf_add_i64(lii_buf *buf, int64_t number);
 li_status lii_buf_addf(lii_buf *buf, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void lii_buf_add_shell_word(lii_buf *buf, const char *word, size_t len); /* in single quotes, for sh */
 char *lii_buf_take(lii_buf *buf, size_t *len);    /* the block, now the caller's; the buffer is empty; NULL if none */
 
 /* Callbacks that append to the buffer in their first argument. The second has the type of li_writer.write. */

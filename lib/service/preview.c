@@ -130,15 +130,7 @@ static void write_schedule(li_engine *engine, const lii_trigger_kind *kind, lii_
 /* A word of a shell's line, in single quotes. */
 static void write_word(lii_buf *out, li_slice word)
 {
-    size_t i;
-
-    lii_buf_add_byte(out, '\'');
-    for (i = 0; i < word.len; i++)
-        if (word.ptr[i] == '\'')
-            lii_buf_add_z(out, "'\\''");
-        else
-            lii_buf_add_byte(out, word.ptr[i]);
-    lii_buf_add_byte(out, '\'');
+    lii_buf_add_shell_word(out, word.ptr, word.len);
 }
 
 static void write_command(const li_trigger_spec *spec, const lii_trigger_kind *kind, lii_json_writer *w)

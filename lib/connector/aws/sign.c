@@ -107,16 +107,7 @@ void lii_aws_sign_get(const li_aws_credentials *keys, const lii_aws_request *r, 
 
 static void add_base64_url(lii_buf *out, const lii_buf *data)
 {
-    size_t i = out->len;
-
-    lii_base64(out, data->data, data->len);
-    for (; i < out->len && out->data[i] != '='; i++) {
-        if (out->data[i] == '+')
-            out->data[i] = '-';
-        else if (out->data[i] == '/')
-            out->data[i] = '_';
-    }
-    out->len = i;
+    lii_base64_url(out, data->data, data->len);
     if (out->status == LI_OK)
         out->status = data->status;
 }

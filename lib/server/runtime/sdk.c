@@ -39,18 +39,6 @@ static int read_missing_package(const char *output, size_t len, char name[PACKAG
     return 0;
 }
 
-static void add_shell_word(lii_buf *out, const char *word, size_t len)
-{
-    lii_buf_add_byte(out, '\'');
-    for (size_t i = 0; i < len; i++) {
-        if (word[i] == '\'')
-            lii_buf_add_z(out, "'\\''");
-        else
-            lii_buf_add(out, word + i, 1);
-    }
-    lii_buf_add_byte(out, '\'');
-}
-
 void sdk_advise(runtimes *all, const char *folder, const char *output, size_t len)
 {
     char name[PACKAGE_NAME_MAX + 1];
@@ -66,7 +54,7 @@ void sdk_advise(runtimes *all, const char *folder, const char *output, size_t le
     lii_buf_add_z(&text, ", and it is not installed here. For such a runtime, run `npm install ");
     if (folder) {
         lii_buf_add_z(&text, "--prefix ");
-        add_shell_word(&text, folder, (size_t)(strrchr(folder, '/') - folder));
+        lii_buf_add_shell_word(&text, folder, (size_t)(strrchr(folder, '/') - folder));
     } else {
         lii_buf_add_z(&text, "-g");
     }
