@@ -72,4 +72,7 @@ li_status lii_regex_compile(const li_allocator *allocator, li_slice pattern, int
                             uint32_t **scratch);
 void lii_regex_free(const li_allocator *allocator, lii_regex *regex, uint32_t *scratch);
 
+/* Compiles such a pattern, and matches all of text. Returns 1 or 0, or -1 if it cannot be compiled. */
+int lii_regex_test(const li_allocator *allocator, li_slice pattern, li_slice text);
+
 #endif

@@ -371,3 +371,16 @@ void lii_regex_free(const li_allocator *allocator, lii_regex *regex, uint32_t *s
     lii_free(allocator, scratch);
     memset(regex, 0, sizeof *regex);
 }
+
+int lii_regex_test(const li_allocator *allocator, li_slice pattern, li_slice text)
+{
+    uint32_t *scratch;
+    lii_regex regex;
+    int is_match;
+
+    if (lii_regex_compile(allocator, pattern, 1, &regex, &scratch) != LI_OK)
+        return -1;
+    is_match = lii_regex_matches(&regex, text, scratch);
+    lii_regex_free(allocator, &regex, scratch);
+    return is_match;
+}

@@ -54,15 +54,7 @@ lii_json_value lii_gateway_response_template(lii_json_value templates, const lii
 
 int lii_gateway_matches(const li_allocator *allocator, li_slice pattern, li_slice text)
 {
-    uint32_t *scratch;
-    lii_regex regex;
-    int is_match;
-
-    if (lii_regex_compile(allocator, pattern, 1, &regex, &scratch) != LI_OK)
-        return 0;
-    is_match = lii_regex_matches(&regex, text, scratch);
-    lii_regex_free(allocator, &regex, scratch);
-    return is_match;
+    return lii_regex_test(allocator, pattern, text) > 0;
 }
 
 li_status lii_gateway_check_pattern(const li_trigger *t, const char *option, li_slice pattern, li_error *err)

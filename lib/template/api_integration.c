@@ -63,14 +63,8 @@ lii_target lii_api_target(li_template *t, const lii_api_route *route, const lii_
 
 int lii_api_is_pattern(const char *pattern)
 {
-    li_slice text = { pattern, strlen(pattern) };
-    uint32_t *scratch;
-    lii_regex regex;
-
-    if (text.len > PATTERN_MAX || lii_regex_compile(&lii_malloc_allocator, text, 1, &regex, &scratch) != LI_OK)
-        return 0;
-    lii_regex_free(&lii_malloc_allocator, &regex, scratch);
-    return 1;
+    return strlen(pattern) <= PATTERN_MAX &&
+           lii_regex_test(&lii_malloc_allocator, lii_slice(pattern, LI_Z), LII_S("")) >= 0;
 }
 
 static void unsupported(li_template *t, lii_api_route *route, const lii_node *at, const char *feature)

@@ -119,20 +119,6 @@ static void check_length(li_template *t, const lii_node *rules, const lii_node *
                      shown_limit(lowest), shown_limit(highest));
 }
 
-/* Whether the whole text matches, or -1 if the pattern cannot be compiled. */
-static int matches(const char *pattern, const char *text)
-{
-    lii_regex regex;
-    uint32_t *scratch;
-    int is_match;
-
-    if (lii_regex_compile(&lii_malloc_allocator, lii_slice(pattern, LI_Z), 1, &regex, &scratch) != LI_OK)
-        return -1;
-    is_match = lii_regex_matches(&regex, lii_slice(text, LI_Z), scratch);
-    lii_regex_free(&lii_malloc_allocator, &regex, scratch);
-    return is_match;
-}
-
 static void check_pattern(li_template *t, const lii_node *rules, const lii_node *value)
 {
     const char *pattern = lii_tree_text(rules, "AllowedPattern");
@@ -141,7 +127,7 @@ static void check_pattern(li_template *t, const lii_node *rules, const lii_node 
 
     if (!pattern)
         return;
-    fits = matches(pattern, value->text);
+    fits = lii_regex_test(&lii_malloc_allocator, lii_slice(pattern, LI_Z), lii_slice(value->text, LI_Z));
     if (fits < 0)
         lii_warn_at(t, lii_tree_get(rules, "AllowedPattern"), "the AllowedPattern %.200s is not checked here", pattern);
     else if (!fits && more)
