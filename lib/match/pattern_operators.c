@@ -318,27 +318,14 @@ static li_status add_excluded_operator(lii_reader *r)
     lii_text name;
     li_status status;
 
-    r->at++;
-    lii_reader_space(r);
-    at = r->at;
-    if (*at == '}')
-        return lii_plan_fail(r->plan, LI_PATTERN_OPERATOR_MISSING, at);
-    if (lii_reader_string(r, &name) != LI_OK)
-        return LI_E_NOMEM;
+    status = lii_reader_open_operator(r, &name, &at);
+    if (status != LI_OK)
+        return status;
     op = nested_operator(r->plan, name);
     if (op == 0)
         return lii_plan_fail(r->plan, LI_PATTERN_ANYTHING_BUT_OPERATOR, at);
-    lii_reader_space(r);
-    r->at++; /* the colon */
-    lii_reader_space(r);
     status = *r->at == '[' ? add_nested_list(r, op) : add_nested(r, op);
-    if (status != LI_OK)
-        return status;
-    lii_reader_space(r);
-    if (*r->at != '}')
-        return lii_plan_fail(r->plan, LI_PATTERN_OPERATOR_EXTRA_KEY, r->at);
-    r->at++;
-    return LI_OK;
+    return status == LI_OK ? lii_reader_close_operator(r) : status;
 }
 
 li_status lii_operand_not(lii_reader *r, const char *at)

@@ -107,6 +107,9 @@ li_status lii_reader_string(lii_reader *r, lii_text *out);
 li_status lii_reader_number(lii_reader *r, lii_text *out);
 /* Behind the value at r->at, whatever it is. */
 void lii_reader_skip(lii_reader *r);
+/* An operator is an object with one member. The first reads from its brace to its value, and *at is where the name begins. */
+li_status lii_reader_open_operator(lii_reader *r, lii_text *name, const char **at);
+li_status lii_reader_close_operator(lii_reader *r);
 /* The list of accepted values at r->at (a bracket) to code. */
 li_status lii_operand_list(lii_reader *r, const char **code, uint32_t *code_len);
 /* Items of code being written: an item's head is filled in when it ends. */

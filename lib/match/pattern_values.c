@@ -99,6 +99,30 @@ static li_status exists(lii_reader *r, const char *at)
     return op == LII_OP_PRESENT && lii_plan_is_sns(r->plan) ? add_filled(r->plan, at) : lii_code_add(r->plan, op, NULL, 0, at);
 }
 
+li_status lii_reader_open_operator(lii_reader *r, lii_text *name, const char **at)
+{
+    r->at++;
+    lii_reader_space(r);
+    *at = r->at;
+    if (*r->at == '}')
+        return lii_plan_fail(r->plan, LI_PATTERN_OPERATOR_MISSING, r->at);
+    if (lii_reader_string(r, name) != LI_OK)
+        return LI_E_NOMEM;
+    lii_reader_space(r);
+    r->at++; /* the colon */
+    lii_reader_space(r);
+    return LI_OK;
+}
+
+li_status lii_reader_close_operator(lii_reader *r)
+{
+    lii_reader_space(r);
+    if (*r->at != '}')
+        return lii_plan_fail(r->plan, LI_PATTERN_OPERATOR_EXTRA_KEY, r->at);
+    r->at++;
+    return LI_OK;
+}
+
 static li_status with_string(lii_reader *r, uint32_t op, const char *at)
 {
     lii_text text;
@@ -129,26 +153,13 @@ static li_status affix(lii_reader *r, const char *at, uint32_t op, uint32_t fold
 
     if (*at != '{')
         return with_string(r, op, at);
-    r->at++;
-    lii_reader_space(r);
-    if (*r->at == '}')
-        return lii_plan_fail(r->plan, LI_PATTERN_OPERATOR_MISSING, r->at);
-    at = r->at;
-    if (lii_reader_string(r, &name) != LI_OK)
-        return LI_E_NOMEM;
-    if (name.len != sizeof other_name - 1 || memcmp(name.ptr, other_name, name.len) != 0)
-        return lii_plan_fail(r->plan, LI_PATTERN_OPERATOR_UNKNOWN, at);
-    lii_reader_space(r);
-    r->at++;
-    lii_reader_space(r);
-    status = with_string(r, fold_op, r->at);
+    status = lii_reader_open_operator(r, &name, &at);
     if (status != LI_OK)
         return status;
-    lii_reader_space(r);
-    if (*r->at != '}')
-        return lii_plan_fail(r->plan, LI_PATTERN_OPERATOR_EXTRA_KEY, r->at);
-    r->at++;
-    return LI_OK;
+    if (name.len != sizeof other_name - 1 || memcmp(name.ptr, other_name, name.len) != 0)
+        return lii_plan_fail(r->plan, LI_PATTERN_OPERATOR_UNKNOWN, at);
+    status = with_string(r, fold_op, r->at);
+    return status == LI_OK ? lii_reader_close_operator(r) : status;
 }
 
 static li_status prefix(lii_reader *r, const char *at)
@@ -214,28 +225,15 @@ static li_status add_operator(lii_reader *r)
     lii_text name;
     li_status status;
 
-    r->at++;
-    lii_reader_space(r);
-    at = r->at;
-    if (*at == '}')
-        return lii_plan_fail(r->plan, LI_PATTERN_OPERATOR_MISSING, at);
-    if (lii_reader_string(r, &name) != LI_OK)
-        return LI_E_NOMEM;
+    status = lii_reader_open_operator(r, &name, &at);
+    if (status != LI_OK)
+        return status;
     while (row < end && (strlen(row->name) != name.len || memcmp(row->name, name.ptr, name.len) != 0))
         row++;
     if (row == end || !(row->dialects >> r->plan->options.dialect & 1))
         return lii_plan_fail(r->plan, LI_PATTERN_OPERATOR_UNKNOWN, at);
-    lii_reader_space(r);
-    r->at++; /* the colon */
-    lii_reader_space(r);
     status = row->read(r, r->at);
-    if (status != LI_OK)
-        return status;
-    lii_reader_space(r);
-    if (*r->at != '}')
-        return lii_plan_fail(r->plan, LI_PATTERN_OPERATOR_EXTRA_KEY, r->at);
-    r->at++;
-    return LI_OK;
+    return status == LI_OK ? lii_reader_close_operator(r) : status;
 }
 
 static li_status add_value(lii_reader *r)
