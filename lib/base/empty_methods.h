@@ -1,8 +1,9 @@
-/* empty_methods.h - methods that li_source_ops requires of every source, although some sources have nothing to do in
- * them. The local sources and the connectors put them into their tables. */
+/* empty_methods.h - methods that every source or destination must have, although some have nothing to do in them. The
+ * local sources and the connectors put them into their tables. */
 #ifndef LII_BASE_EMPTY_METHODS_H
 #define LII_BASE_EMPTY_METHODS_H
 
+#include <lambdainvoke/destination.h>
 #include <lambdainvoke/source.h>
 
 /* A queue has no position to start from. */
@@ -25,6 +26,18 @@ static inline li_status lii_settle_nothing(void *self, const li_source_lane *lan
     (void)how;
     (void)delay_ms;
     return LI_OK;
+}
+
+/* For a destination that is registered only so that the engine frees its owner. */
+static inline li_status lii_put_nothing(void *self, const li_record *record, li_destination_done done, void *user,
+                                        li_error *err)
+{
+    (void)self;
+    (void)record;
+    (void)done;
+    (void)user;
+    (void)err;
+    return LI_E_NOTSUP;
 }
 
 #endif

@@ -3,6 +3,7 @@
 #include <curl/curl.h>
 #include <stdio.h>
 
+#include "base/empty_methods.h"
 #include "base/options.h"
 #include "connector/aws/credentials.h"
 
@@ -31,16 +32,6 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
     return status;
 }
 
-static li_status refuse(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)
-{
-    (void)self;
-    (void)record;
-    (void)done;
-    (void)user;
-    (void)err;
-    return LI_E_NOTSUP;
-}
-
 void lii_aws_connection_free(void *self)
 {
     lii_aws_connection *p = self;
@@ -55,7 +46,7 @@ void lii_aws_connection_free(void *self)
     lii_free(&lii_malloc_allocator, p);
 }
 
-static const li_destination_ops owner = { sizeof owner, 1, 0, "aws", refuse, lii_aws_connection_free };
+static const li_destination_ops owner = { sizeof owner, 1, 0, "aws", lii_put_nothing, lii_aws_connection_free };
 
 /* If several endpoints have the same target, only the one that sources use becomes a destination. */
 static li_status add_destinations(li_engine *engine, const lii_aws_connection *p, li_error *err)

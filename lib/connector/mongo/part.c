@@ -1,6 +1,7 @@
 /* part.c - servers by their endpoints, mongodb://HOST:PORT,…, and the mappings of an engine that say their database. */
 #include <stdlib.h>
 
+#include "base/empty_methods.h"
 #include "base/error.h"
 #include "base/percent.h"
 #include "connector/mongo/mongo.h"
@@ -313,17 +314,7 @@ static li_status find(void *user, li_engine *engine, const li_source_wanted *wan
 
 /* ---- the part */
 
-static li_status refuse(void *self, const li_record *record, li_destination_done done, void *user, li_error *err)
-{
-    (void)self;
-    (void)record;
-    (void)done;
-    (void)user;
-    (void)err;
-    return LI_E_NOTSUP;
-}
-
-static const li_destination_ops owner = { sizeof owner, 1, 0, "docdb", refuse, servers_free };
+static const li_destination_ops owner = { sizeof owner, 1, 0, "docdb", lii_put_nothing, servers_free };
 
 static li_status connect_endpoints(li_engine *engine, const li_endpoint *endpoints, size_t n, li_error *err)
 {
