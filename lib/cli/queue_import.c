@@ -456,8 +456,6 @@ static li_status attach(importer *m, const char *uri)
 int queue_import(const char *uri, char **files, int n_files)
 {
     static importer m;
-    size_t at = 0;
-    lii_table_slot *slot;
     int exit_status;
 
     li_error_init(&m.err, sizeof m.err);
@@ -475,11 +473,7 @@ int queue_import(const char *uri, char **files, int n_files)
     m.queue.ops->close(m.queue.self);
     m.store.ops->free(m.store.self);
     m.queue.ops->free(m.queue.self);
-    while ((slot = lii_table_next(&m.known, &at)) != NULL) {
-        free(slot->value);
-        at++;
-    }
-    lii_table_fini(&m.known);
+    lii_table_free_values(&m.known);
     lii_buf_fini(&m.bytes);
     printf("%llu events and %llu settings imported, %llu already existed\n", (unsigned long long)m.n_events,
            (unsigned long long)m.n_settings, (unsigned long long)m.n_known);

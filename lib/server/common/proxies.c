@@ -69,15 +69,6 @@ static void add_wanted(const char *name)
     proxies.wants_all = 1;
 }
 
-static void free_wanted(void)
-{
-    const lii_table_slot *slot;
-
-    for (size_t i = 0; (slot = lii_table_next(&proxies.wanted, &i)) != NULL; i++)
-        free(slot->value);
-    lii_table_fini(&proxies.wanted);
-}
-
 /* ---- what has been sent */
 
 /* Returns NULL if memory ran out. */
@@ -451,6 +442,6 @@ void proxies_stop(void)
     pthread_join(proxies.thread, NULL);
     forget_all();
     lii_table_fini(&proxies.known);
-    free_wanted();
+    lii_table_free_values(&proxies.wanted);
     proxies.context = NULL;
 }

@@ -195,7 +195,7 @@ li_status deploy_to(project *proj, generation *g, deploy_mode mode, li_error *er
     if (deploy_is_checking(d))
         problems_publish(proj);
     warnings_end_deployment(proj, mode, status);
-    old_sdk_forget(&d->checked_code);
+    lii_table_free_values(&d->checked_code);
     if (status == LI_OK && is_strict(d) && d->n_warnings > 0)
         status = LI_E_INVALID;
     if (status == LI_E_INVALID && d->is_unsaved) {

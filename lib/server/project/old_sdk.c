@@ -232,16 +232,6 @@ static int is_new_code(lii_table *seen, const char *code, const char *runtime, c
     return 1;
 }
 
-void old_sdk_forget(lii_table *seen)
-{
-    const lii_table_slot *slot;
-    size_t i;
-
-    for (i = 0; (slot = lii_table_next(seen, &i)) != NULL; i++)
-        free(slot->value);
-    lii_table_fini(seen);
-}
-
 /* With real credentials and no emulator, functions get no AWS_ENDPOINT_URL, because their calls are meant for AWS. */
 static int has_endpoint_url(const project *proj)
 {

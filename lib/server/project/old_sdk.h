@@ -6,6 +6,5 @@
 
 /* Checks the folder or zip file of a deployed function or layer. seen has the code that this deployment has checked. */
 void old_sdk_check(project *proj, const li_stack_resource *resource, const li_project_code *location, lii_table *seen);
-void old_sdk_forget(lii_table *seen); /* frees the table */
 
 #endif

@@ -102,12 +102,7 @@ static li_status open_trial(trial *t, li_error *err)
 
 static void close_trial(trial *t)
 {
-    const lii_table_slot *slot;
-    size_t i;
-
-    for (i = 0; (slot = lii_table_next(&t->owned, &i)) != NULL; i++)
-        free(slot->value);
-    lii_table_fini(&t->owned);
+    lii_table_free_values(&t->owned);
     li_api_free(t->g.api);
     li_engine_free(t->g.engine);
     li_stack_free(t->g.stack);
