@@ -61,17 +61,22 @@ int lii_is_fifo_name(li_slice name)
     return name.len > strlen(".fifo") && lii_ends_with(name, LII_S(".fifo"));
 }
 
-int lii_is_plain(li_slice text, size_t most)
+int lii_is_word(li_slice text, size_t most, const char *others)
 {
     size_t i;
 
     for (i = 0; i < text.len; i++) {
         char c = text.ptr[i];
 
-        if (!lii_ascii_is_alnum(c) && c != '-' && c != '_')
+        if (!lii_ascii_is_alnum(c) && (c == '\0' || !strchr(others, c)))
             return 0;
     }
     return text.len > 0 && text.len <= most;
+}
+
+int lii_is_plain(li_slice text, size_t most)
+{
+    return lii_is_word(text, most, "-_");
 }
 
 int lii_word_place(const char *list, char between, li_slice word)

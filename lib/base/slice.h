@@ -76,6 +76,7 @@ int lii_slice_skip(li_slice *text, const char *prefix); /* removes a prefix, and
 int lii_is_digits(li_slice text);                       /* one or more */
 int lii_is_fifo_name(li_slice name);                    /* of a queue or topic, or its ARN or URL */
 int lii_is_plain(li_slice text, size_t most);    /* 1 to so many of a-z, A-Z, 0-9, - and _, as most names are */
+int lii_is_word(li_slice text, size_t most, const char *others); /* the same with others in place of - and _ */
 
 /* Returns the text before the first mark, or all of it. *rest keeps the text after that mark. */
 li_slice lii_slice_cut(li_slice *rest, char mark);

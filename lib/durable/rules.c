@@ -145,32 +145,17 @@ static const char *wrong_content(const lii_update *u)
     return NULL;
 }
 
-/* Whether each character is a letter, a digit or one of others, and there are 1 to most of them. */
-static int is_word(li_slice text, size_t most, const char *others)
-{
-    size_t i;
-
-    for (i = 0; i < text.len; i++) {
-        char c = text.ptr[i];
-        int is_other = c && strchr(others, c);
-
-        if (!lii_ascii_is_alnum(c) && !is_other)
-            return 0;
-    }
-    return text.len >= 1 && text.len <= most;
-}
-
 /* DUR-52: what the service's model lets texts have. Names of handlers in C may be of any language; for others
  * checkpoint.c looks at them. */
 static const char *wrong_text(const lii_update *u)
 {
-    if (!is_word(u->id, 64, "-_"))
+    if (!lii_is_word(u->id, 64, "-_"))
         return "Id must have 1 to 64 characters of [a-zA-Z0-9-_].";
     if (u->name.ptr && (u->name.len < 1 || u->name.len > 256))
         return "Name must have 1 to 256 characters.";
-    if (u->sub_type.ptr && !is_word(u->sub_type, 32, "-_"))
+    if (u->sub_type.ptr && !lii_is_word(u->sub_type, 32, "-_"))
         return "SubType must have 1 to 32 characters of [a-zA-Z0-9-_].";
-    if (u->tenant.ptr && !is_word(u->tenant, 256, "._:/=+-@ "))
+    if (u->tenant.ptr && !lii_is_word(u->tenant, 256, "._:/=+-@ "))
         return "TenantId must be 1 to 256 characters matching [a-zA-Z0-9._:/=+-@ ].";
     return NULL;
 }

@@ -80,18 +80,9 @@ li_status lii_stream_open_shard(li_local_stream *s, uint32_t low, uint32_t high,
     return LI_OK;
 }
 
-int lii_stream_is_name(li_slice name, size_t max)
-{
-    size_t i = 0;
-
-    while (i < name.len && (name.ptr[i] == '.' || lii_is_plain(lii_piece(name.ptr + i, 1), 1)))
-        i++;
-    return name.len > 0 && name.len <= max && i == name.len;
-}
-
 static li_status check(const li_local_stream_options *o, li_error *err)
 {
-    if (!lii_stream_is_name(o->name, STREAM_NAME_MAX))
+    if (!lii_is_word(o->name, STREAM_NAME_MAX, "-_."))
         return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_NONE, o->name.ptr, o->name.len,
                         "a stream's name must be 1 to 128 characters of [a-zA-Z0-9_.-], not \"%.*s\"",
                         LII_TEXT(o->name));

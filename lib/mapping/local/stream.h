@@ -148,7 +148,6 @@ li_status lii_stream_create(li_engine *engine, const li_local_stream_options *op
 /* Like lii_stream_create, but the options are not checked. */
 li_status lii_stream_add(li_engine *engine, const li_local_stream_options *options, const lii_stream_kind *kind,
                          li_local_stream **stream, li_error *err);
-int lii_stream_is_name(li_slice name, size_t max);
 uint64_t lii_stream_retention_ms(const li_local_stream *stream);
 /* Appends a pending record, and sets the results of the put. */
 li_status lii_stream_append_locked(li_local_stream *stream, lii_stream_putting *put);

@@ -142,7 +142,7 @@ static li_slice stream_name(li_slice table, char name[TABLE_NAME_MAX + sizeof LA
 
 static li_status check_options(const li_local_table_options *o, li_error *err)
 {
-    if (!lii_stream_is_name(o->name, TABLE_NAME_MAX))
+    if (!lii_is_word(o->name, TABLE_NAME_MAX, "-_."))
         return lii_blame(err, LI_E_VALIDATION, LI_DETAIL_NONE, o->name,
                          "a table's name must be 1 to 255 characters of [a-zA-Z0-9_.-], not \"%.*s\"");
     if (o->partition_key.len > TABLE_NAME_MAX || o->sort_key.len > TABLE_NAME_MAX ||
@@ -196,7 +196,7 @@ li_status li_local_table_get(li_engine *engine, const char *name, size_t name_le
     li_slice table = lii_slice(name, name_len);
     char text[TABLE_NAME_MAX + sizeof LABEL];
 
-    if (!lii_stream_is_name(table, TABLE_NAME_MAX))
+    if (!lii_is_word(table, TABLE_NAME_MAX, "-_."))
         return LI_E_NOT_FOUND;
     return li_local_stream_get(engine, text, stream_name(table, text).len, stream);
 }
