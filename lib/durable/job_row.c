@@ -23,7 +23,6 @@ static li_slice key_of(const li_id *id)
 li_status lii_job_write(lii_durables *r, const li_id *id, const li_durable_job *job, li_error *err)
 {
     li_durable_event e = LII_EVENT_INIT;
-    li_store_change change;
     li_status status;
     lii_buf row;
 
@@ -39,12 +38,8 @@ li_status lii_job_write(lii_durables *r, const li_id *id, const li_durable_job *
     e.payload = job->reason;
     lii_buf_init(&row, r->allocator);
     lii_event_row_write(&row, &e);
-    memset(&change, 0, sizeof change);
-    change.table = LII_JOB_TABLE;
-    change.key = key_of(id);
-    change.value = lii_slice(row.data, row.len);
     if (row.status == LI_OK)
-        status = lii_store_write(r->engine, &change, 1, err);
+        status = lii_store_put(r->engine, LII_JOB_TABLE, key_of(id), lii_piece(row.data, row.len), err);
     else
         status = lii_no_memory(err, "a job");
     lii_buf_fini(&row);

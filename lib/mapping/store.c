@@ -85,7 +85,6 @@ void lii_mapping_write_state(const li_mapping *m, uint32_t declared, lii_buf *ro
 
 li_status lii_mapping_store(const li_mapping *m, int is_enabled, uint64_t changed_ms, li_error *err)
 {
-    li_store_change change = { .table = LII_S(table), .key = lii_slice(m->info.uuid, LI_Z) };
     li_status status = lii_sends_check(lii_engine_serial(m->engine), "an event source mapping", err);
     lii_buf row;
 
@@ -93,9 +92,9 @@ li_status lii_mapping_store(const li_mapping *m, int is_enabled, uint64_t change
         return status;
     write_settings(m, is_enabled, changed_ms, &row);
     add_origin(m, m->declared, &row);
-    change.value = lii_piece(row.data, row.len);
     if (row.status == LI_OK)
-        status = lii_store_write(m->engine, &change, 1, err);
+        status =
+            lii_store_put(m->engine, LII_S(table), lii_slice(m->info.uuid, LI_Z), lii_piece(row.data, row.len), err);
     else
         status = lii_no_memory(err, "the row of a mapping");
     lii_buf_fini(&row);

@@ -151,12 +151,10 @@ li_status lii_presence_renew(lii_program *p)
 void lii_presence_leave(void *program)
 {
     lii_program *p = program;
-    li_store_change row = { .table = LII_S(seen_table), .is_removal = 1 };
 
     pthread_mutex_lock(&p->reviewing);
-    row.key = lii_slice(p->id, LI_Z);
     if (p->renewed_ns != 0)
-        lii_store_write(p->engine, &row, 1, NULL);
+        lii_store_put(p->engine, LII_S(seen_table), lii_slice(p->id, LI_Z), lii_piece(NULL, 0), NULL);
     p->rank = 0;
     p->renewed_ns = 0;
     pthread_mutex_unlock(&p->reviewing);

@@ -199,7 +199,6 @@ static const topic *find(topics *all, li_slice arn)
 /* Write the row of a topic, or remove it if t is NULL. */
 static li_status write_row(const topics *all, li_slice name, const topic *t, li_error *err)
 {
-    li_store_change change = { .table = LII_S("topic"), .key = name, .is_removal = !t };
     li_status status;
     lii_buf row;
 
@@ -210,9 +209,8 @@ static li_status write_row(const topics *all, li_slice name, const topic *t, li_
         lii_buf_addf(&row, "%d%d", t->is_content_based, t->is_group_scoped);
         lii_buf_add(&row, t->annotations, t->annotations_len);
     }
-    change.value = lii_piece(row.data, row.len);
     if (row.status == LI_OK)
-        status = lii_store_write(all->engine, &change, 1, err);
+        status = lii_store_put(all->engine, LII_S("topic"), name, lii_piece(row.data, row.len), err);
     else
         status = lii_no_memory(err, "a topic");
     lii_buf_fini(&row);

@@ -63,7 +63,6 @@ li_status lii_claim_write(li_engine *engine, const lii_option *option, option_cl
                           li_error *err)
 {
     int64_t earlier = value != 0 && value != claim->current && claim_holds(claim) ? claim->current : 0;
-    li_store_change change = { .table = LII_S(claim_table) };
     char key[CLAIM_KEY_SIZE];
     char row[120];
 
@@ -74,17 +73,14 @@ li_status lii_claim_write(li_engine *engine, const lii_option *option, option_cl
     *claim = (option_claim){ value, earlier, claim->previous, 1, claim->current };
     snprintf(row, sizeof row, "{\"value\":%lld,\"earlier\":%lld,\"previous\":%lld,\"owned\":true}", (long long)value,
              (long long)earlier, (long long)claim->previous);
-    change.key = claim_key(option, key);
-    change.value = lii_slice(row, LI_Z);
-    return lii_store_write(engine, &change, 1, err);
+    return lii_store_put(engine, LII_S(claim_table), claim_key(option, key), lii_slice(row, LI_Z), err);
 }
 
 li_status lii_claim_remove(li_engine *engine, const lii_option *option, li_error *err)
 {
     char key[CLAIM_KEY_SIZE];
-    li_store_change change = { .table = LII_S(claim_table), .key = claim_key(option, key), .is_removal = 1 };
 
-    return lii_store_write(engine, &change, 1, err);
+    return lii_store_put(engine, LII_S(claim_table), claim_key(option, key), lii_piece(NULL, 0), err);
 }
 
 li_status lii_claims_each(li_engine *engine, li_status (*visit)(void *user, const lii_option *, option_claim *),

@@ -24,6 +24,8 @@ int lii_engine_is_durable(const li_engine *engine);   /* its queue is */
 li_status lii_store_get(li_engine *engine, li_slice table, li_slice key,
                         void (*value)(void *user, const char *data, size_t len), void *user);
 li_status lii_store_write(li_engine *engine, const li_store_change *changes, size_t n, li_error *err);
+/* The same for one row, which is removed if value.ptr is NULL. */
+li_status lii_store_put(li_engine *engine, li_slice table, li_slice key, li_slice value, li_error *err);
 /* Writes without waiting for the disk, if the store can (submit.c). done is called exactly once, possibly before this returns, and
  * must call lii_store_end_submit. The changes are borrowed until then. */
 void lii_store_submit(li_engine *engine, const li_store_change *changes, size_t n, li_store_done done, void *user);

@@ -445,3 +445,10 @@ li_status lii_store_each(li_engine *engine, li_slice table, int32_t (*each)(void
 {
     return lii_call_each(engine, table, each, user);
 }
+
+li_status lii_store_put(li_engine *engine, li_slice table, li_slice key, li_slice value, li_error *err)
+{
+    li_store_change change = { .table = table, .key = key, .value = value, .is_removal = !value.ptr };
+
+    return lii_store_write(engine, &change, 1, err);
+}

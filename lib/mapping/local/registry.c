@@ -292,7 +292,6 @@ uint32_t lii_stream_last_shards(li_engine *engine, li_slice name, uint32_t stand
 
 static li_status begin_generation(li_local_stream *s, li_error *err)
 {
-    li_store_change change;
     char value[64];
     generation l = { 0, 0 };
     li_status status = lii_store_get(s->engine, LII_S("stream"), lii_slice(s->name, LI_Z), read_generation, &l);
@@ -300,13 +299,9 @@ static li_status begin_generation(li_local_stream *s, li_error *err)
     if (status != LI_OK && status != LI_E_NOT_FOUND)
         return lii_fail(err, status, LI_DETAIL_NONE, s->name, LI_Z, "cannot read stream %s from the store: %s", s->name,
                         li_strerror(status));
-    memset(&change, 0, sizeof change);
-    change.table = LII_S("stream");
-    change.key = lii_slice(s->name, LI_Z);
-    change.value = lii_slice(value, (size_t)snprintf(value, sizeof value, "{\"life\":%lld,\"shards\":%zu}",
-                                                     (long long)++l.number, s->n_shards));
+    snprintf(value, sizeof value, "{\"life\":%lld,\"shards\":%zu}", (long long)++l.number, s->n_shards);
     s->sequence = (uint64_t)l.number << GENERATION_SHIFT;
-    return lii_store_write(s->engine, &change, 1, err);
+    return lii_store_put(s->engine, LII_S("stream"), lii_slice(s->name, LI_Z), lii_slice(value, LI_Z), err);
 }
 
 static const char *noun_of(const lii_stream_kind *kind)
