@@ -230,26 +230,6 @@ static li_status add_excluded(lii_reader *r, unsigned *kinds)
     return lii_code_add(r->plan, LII_OP_NUMBER, &key, sizeof key, at);
 }
 
-static li_status add_excluded_list(lii_reader *r)
-{
-    const char *at = r->at;
-    unsigned kinds = 0;
-    li_status status;
-
-    r->at++;
-    lii_reader_space(r);
-    if (ends(r))
-        return lii_plan_fail(r->plan, LI_PATTERN_EMPTY_LIST, r->at);
-    for (; !ends(r); pass_comma(r)) {
-        status = add_excluded(r, &kinds);
-        if (status != LI_OK)
-            return status;
-        lii_reader_space(r);
-    }
-    r->at++;
-    return kinds == (STRINGS | NUMBERS) ? lii_plan_fail(r->plan, LI_PATTERN_ANYTHING_BUT_MIXED, at) : LI_OK;
-}
-
 /* One operand of an operator below anything-but. */
 static li_status add_nested(lii_reader *r, uint32_t op)
 {
@@ -269,8 +249,11 @@ static li_status add_nested(lii_reader *r, uint32_t op)
     return lii_code_add(r->plan, op, text.ptr, text.len, at);
 }
 
-static li_status add_nested_list(lii_reader *r, uint32_t op)
+/* A list of values that are excluded, or of operands of op unless that is 0. */
+static li_status add_list(lii_reader *r, uint32_t op)
 {
+    const char *at = r->at;
+    unsigned kinds = 0;
     li_status status;
 
     r->at++;
@@ -278,13 +261,13 @@ static li_status add_nested_list(lii_reader *r, uint32_t op)
     if (ends(r))
         return lii_plan_fail(r->plan, LI_PATTERN_EMPTY_LIST, r->at);
     for (; !ends(r); pass_comma(r)) {
-        status = add_nested(r, op);
+        status = op ? add_nested(r, op) : add_excluded(r, &kinds);
         if (status != LI_OK)
             return status;
         lii_reader_space(r);
     }
     r->at++;
-    return LI_OK;
+    return kinds == (STRINGS | NUMBERS) ? lii_plan_fail(r->plan, LI_PATTERN_ANYTHING_BUT_MIXED, at) : LI_OK;
 }
 
 static int is_operator(lii_text name, const char *other)
@@ -324,7 +307,7 @@ static li_status add_excluded_operator(lii_reader *r)
     op = nested_operator(r->plan, name);
     if (op == 0)
         return lii_plan_fail(r->plan, LI_PATTERN_ANYTHING_BUT_OPERATOR, at);
-    status = *r->at == '[' ? add_nested_list(r, op) : add_nested(r, op);
+    status = *r->at == '[' ? add_list(r, op) : add_nested(r, op);
     return status == LI_OK ? lii_reader_close_operator(r) : status;
 }
 
@@ -336,7 +319,7 @@ li_status lii_operand_not(lii_reader *r, const char *at)
 
     lii_code_begin(&r->plan->code, LII_OP_NOT, &begin);
     if (*at == '[')
-        status = add_excluded_list(r);
+        status = add_list(r, 0);
     else if (*at == '{')
         status = add_excluded_operator(r);
     else
