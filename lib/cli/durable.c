@@ -223,7 +223,7 @@ static int send(const request *r)
 
 static int replay(const request *r)
 {
-    lii_json_value difference;
+    lii_json_value root, difference;
     char text[400];
     cli_reply reply;
     lii_buf history;
@@ -235,13 +235,14 @@ static int replay(const request *r)
     lii_buf_fini(&history);
     if (status != CLI_OK)
         return status;
-    difference = lii_json_field(lii_json_parse(reply.body, reply.body_len), "Difference");
-    if (difference.type == LII_JSON_STRING) {
+    root = lii_json_parse(reply.body, reply.body_len);
+    difference = lii_json_field(root, "Difference");
+    if (root.type == LII_JSON_NONE) {
+        status = cli_fail("durable", "the server's response is not JSON; check that --endpoint names a lambdainvoked");
+    } else if (difference.type == LII_JSON_STRING) {
         lii_json_copy(difference, text, sizeof text);
         cli_tame(text);
         status = cli_fail("durable", "%s", text);
-    } else {
-        status = cli_fail("durable", "the server's response is not JSON; check that --endpoint names a lambdainvoked");
     }
     free(reply.text);
     return status;
