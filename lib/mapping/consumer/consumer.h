@@ -101,16 +101,17 @@ struct lii_consumer {
     uint32_t n_letters;  /* dead letters that are out */
     uint32_t n_accepted; /* how many tasks may be out until refused_ms */
     uint64_t refused_ms;
-    uint64_t letter_ms; /* when the newest dead letter was handed out, or an overdue record has moved */
-    uint64_t result_ms; /* when a turn last got a result, or filled the empty queue */
-    uint64_t extend_ms; /* when visibility timeouts are next extended */
-    uint64_t finish_ms; /* when the finished records of running batches are next acknowledged; 0: none runs */
-    int is_held;        /* as its source knows */
-    int is_paused;      /* likewise */
-    int is_full;        /* its memory budget is, and the log has that */
-    int is_greedy;      /* it has taken all workers, and the log has that */
-    int is_in_flight;   /* the mapping counts the tasks that are out as one batch */
-    int is_delivering;  /* a shutdown waits for the dead letters */
+    uint64_t letter_ms;  /* when the newest dead letter was handed out, or an overdue record has moved */
+    uint64_t result_ms;  /* when a turn last got a result, or filled the empty queue */
+    uint64_t extend_ms;  /* when visibility timeouts are next extended */
+    uint64_t finish_ms;  /* when the finished records of running batches are next acknowledged; 0: none runs */
+    int is_move_refused; /* the last dead letter of an overdue record has failed */
+    int is_held;         /* as its source knows */
+    int is_paused;       /* likewise */
+    int is_full;         /* its memory budget is, and the log has that */
+    int is_greedy;       /* it has taken all workers, and the log has that */
+    int is_in_flight;    /* the mapping counts the tasks that are out as one batch */
+    int is_delivering;   /* a shutdown waits for the dead letters */
     lii_breaker breaker;
     lii_suspects suspects;
     lii_spent_messages *redrive; /* NULL until it is needed */

@@ -158,6 +158,8 @@ void lii_consumer_begin_turn(lii_consumer *c, uint64_t now_ms)
     p->plan.parallel = parallel_of(c);
     if (c->settings->ops.count_overdue)
         p->plan.n_overdue = c->settings->ops.count_overdue(lii_consumer_source(c));
+    if (p->plan.is_held && c->is_move_refused) /* a held plan returns that record, and would fetch it again at once */
+        p->plan.n_overdue = 0;
     p->plan.n_calls = allowed_calls(c, now_ms);
     p->plan.n_startable = room_for_tasks(c, now_ms);
 }

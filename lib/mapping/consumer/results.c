@@ -105,6 +105,8 @@ void lii_task_keep_letter(lii_consumer *c, lii_task *task, const char *error, ui
 static void take_dead_letter(lii_consumer *c, lii_task *task, tally *t)
 {
     c->n_letters--;
+    if (task->plan.is_overdue)
+        c->is_move_refused = task->result.outcome != LII_TASK_DONE;
     if (task->result.outcome != LII_TASK_DONE) {
         lii_task_keep_letter(c, task, task->result.error, t->now_ms);
         return;

@@ -1265,6 +1265,7 @@ static int has_delivered(uint64_t n)
     return has;
 }
 
+/* 1: the dead letters are refused, which must not keep the consumer from stopping. */
 START_TEST(test_a_stop_moves_the_overdue_messages_first)
 {
     enum { N = 8 };
@@ -1272,6 +1273,7 @@ START_TEST(test_a_stop_moves_the_overdue_messages_first)
     li_engine *engine;
     char where[40];
 
+    atomic_store(&refuses_letters, _i);
     start_with_overdue_messages(N, where);
     pthread_mutex_lock(&alone.rabbit.lock);
     alone.rabbit.write_properties = write_overdue_count;
@@ -1285,8 +1287,9 @@ START_TEST(test_a_stop_moves_the_overdue_messages_first)
     ck_assert_int_eq(li_engine_stop(engine, 60000, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
     rabbit_stop(&alone.rabbit);
+    ck_assert_int_le(atomic_load(&n_letters), N);
     for (int i = 0; i < N; i++)
-        ck_assert(alone.rabbit.messages[i].is_acked);
+        ck_assert_int_eq(alone.rabbit.messages[i].is_acked, !_i);
 }
 END_TEST
 
@@ -1593,7 +1596,7 @@ Suite *suite_amqp(void)
     tcase_add_test(t, test_a_limit_returns_the_extra_prefetch);
     tcase_add_test(t, test_a_message_has_a_lasting_name_and_only_its_own_deliveries);
     tcase_add_loop_test(t, test_a_message_moves_at_its_15th_delivery_before_any_other_runs, 0, 4);
-    tcase_add_test(t, test_a_stop_moves_the_overdue_messages_first);
+    tcase_add_loop_test(t, test_a_stop_moves_the_overdue_messages_first, 0, 2);
     tcase_add_test(t, test_a_consumer_refuses_a_source_that_cannot_move_messages);
     tcase_add_loop_test(t, test_a_refused_move_prevents_a_new_subscription, 0, 4);
     tcase_add_test(t, test_a_destination_names_its_queue_and_its_consumer);
