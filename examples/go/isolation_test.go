@@ -37,6 +37,12 @@ func TestAClientFromInitGetsThePlaceholderKey(t *testing.T) {
 	contains(t, output, "AWS_ACCESS_KEY_ID=testing", "AWS_REGION=us-east-1", "AWS_SHARED_CREDENTIALS_FILE="+os.DevNull, "AWS_ENDPOINT_URL_SQS=mine")
 }
 
+func TestADeployedHandlerThatImportsSideEffectKeepsItsRole(t *testing.T) {
+	output := outputOfChild(t, func() { fmt.Println(a.Variables) }, "AWS_ACCESS_KEY_ID=AKIAINVENTEDINVENTED", "AWS_LAMBDA_RUNTIME_API=127.0.0.1:9001")
+	contains(t, output, "AWS_ACCESS_KEY_ID=AKIAINVENTEDINVENTED")
+	equal(t, []any{output, strings.Contains(output, "127.0.0.1:9001"), strings.Count(output, "127.0.0.1")}, []any{output, true, 1})
+}
+
 func TestAChildThatIsATestHasItsOwnEndpoint(t *testing.T) {
 	const parent = "http://127.0.0.1:0/parent"
 	output := outputOfChild(t, func() { fmt.Println(a.Variables) }, "AWS_ENDPOINT_URL="+parent, "LAMBDAINVOKE_OWN_ENDPOINT="+parent)

@@ -55,6 +55,12 @@ function run(body, variables) {
 const WITH_KEY = { AWS_ACCESS_KEY_ID: KEY, AWS_SECRET_ACCESS_KEY: 'invented' }
 const REFUSED = /was not sent to AWS.*LAMBDAINVOKE_USE_AWS=1/
 
+test('a deployed handler that imports sideEffect keeps its role', () => {
+  const body = 'const before = [await findKey(), await list()]; new Engine(); return [...before, await findKey()]'
+  const { seen } = run(body, { ...WITH_KEY, AWS_LAMBDA_RUNTIME_API: '127.0.0.1:9001' })
+  assert.deepEqual(seen, [KEY, 'would connect to dynamodb.us-east-1.amazonaws.com', 'testing'])
+})
+
 test('the key is hidden and calls are refused before the first engine and after the last', () => {
   const { seen, stderr } = run(
     `const before = [await findKey(), await list(), await outcome(fetch('https://sqs.us-east-1.amazonaws.com'))]

@@ -7,8 +7,11 @@ package early
 
 import "syscall"
 
-// IsIsolated is false if the user has asked for AWS.
-var IsIsolated = readSwitch()
+var (
+	isOn = readSwitch()
+	// IsIsolated is false if the user has asked for AWS, and in a function's runtime, whose handler may import SideEffect.
+	IsIsolated = isOn && variable("AWS_LAMBDA_RUNTIME_API") == ""
+)
 
 // removed has the variables that lead to an identity, and those with which an SDK ignores or rejects AWS_ENDPOINT_URL.
 var removed = []string{
@@ -35,7 +38,7 @@ func init() {
 
 // Replacements returns the values that hide the identity which the environment has now. An empty one removes its variable.
 func Replacements() map[string]string {
-	if !IsIsolated {
+	if !isOn {
 		return nil
 	}
 	values := map[string]string{
@@ -50,7 +53,7 @@ func Replacements() map[string]string {
 	if !isKeyOfEmulator(variable("AWS_ACCESS_KEY_ID")) {
 		values["AWS_ACCESS_KEY_ID"] = "testing"
 		values["AWS_SECRET_ACCESS_KEY"] = "testing"
-		values["AWS_SESSION_TOKEN"] = "testing"
+		values["AWS_SESSION_TOKEN"] = "" // an emulator would reject it beside a key that the test sets later
 	}
 	return values
 }

@@ -51,6 +51,7 @@ const ENDPOINT_OPTIONS = {
 
 const displaced = new Map() // by name: { before, value }
 const askers = new Set() // those that have asked for the identity with useNetwork()
+const DEPLOYED = Symbol() // asks for a function's runtime, whose handler may import sideEffect, until it opens an engine
 let endpoint // the URL of the server
 
 function readSwitch() {
@@ -126,9 +127,15 @@ function hide(realm) {
   if (isInEffect()) variablesOf(realm).forEach(hideIn)
 }
 
+function beginEngine(realm) {
+  askers.delete(DEPLOYED)
+  hide(realm)
+}
+
 // For each test file. The previous one of a jest worker may have left its engine open.
 function begin(realm) {
   askers.clear()
+  if (process.env.AWS_LAMBDA_RUNTIME_API) askers.add(DEPLOYED)
   hide(realm)
   for (const env of isOff ? variablesOf(realm) : [])
     if (env.AWS_ENDPOINT_URL === env[OWN_ENDPOINT]) delete env.AWS_ENDPOINT_URL // a parent's would refuse all calls
@@ -165,7 +172,7 @@ const isIdentityVariable = name => name in KEY || name in SOURCES || name === OW
 module.exports = {
   addPreload,
   begin,
-  hide,
+  beginEngine,
   isIdentityVariable,
   isInEffect,
   isOff,

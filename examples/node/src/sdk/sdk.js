@@ -146,7 +146,7 @@ class Sdk {
       updateHttpClientConfig() {},
       httpHandlerConfigs: () => ({})
     }
-    isolation.hide(globalThis)
+    isolation.beginEngine(globalThis)
     sdkHooks.add(this)
     defaults.add(engine.region)
   }
