@@ -335,7 +335,7 @@ func TestConcurrentInvocations(t *testing.T) {
 }
 
 func TestAHandlerDoesNotSeeTheProfilesOfTheDeveloper(t *testing.T) {
-	names := []string{"AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"}
+	names := []string{"AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "AWS_SESSION_TOKEN"}
 	for _, name := range names {
 		t.Setenv(name, "AKIAINVENTEDINVENTED")
 	}
@@ -350,5 +350,5 @@ func TestAHandlerDoesNotSeeTheProfilesOfTheDeveloper(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	equal(t, seen, []string{"testing", "", "given", os.DevNull})
+	equal(t, seen, []string{"testing", "", "given", os.DevNull, "testing"})
 }

@@ -243,6 +243,10 @@ func (p *processState) become(a *attempt) {
 		p.keepVariable(name)
 		early.SetVariable(name, value)
 	}
+	if os.Getenv("AWS_ACCESS_KEY_ID") == "testing" { // a function on AWS always has a token
+		p.keepVariable("AWS_SESSION_TOKEN")
+		os.Setenv("AWS_SESSION_TOKEN", "testing")
+	}
 	for name, value := range a.env {
 		p.keepVariable(name)
 		os.Setenv(name, value)

@@ -19,7 +19,7 @@ typedef struct variable {
 static const variable placeholder_key[] = {
     { "AWS_ACCESS_KEY_ID", "testing" },
     { "AWS_SECRET_ACCESS_KEY", "testing" },
-    { "AWS_SESSION_TOKEN", "testing" },
+    { "AWS_SESSION_TOKEN", NULL }, /* an emulator would reject it beside a key that the test sets later */
 };
 
 /* A profile that the code names takes precedence over the key. Where there is no /dev/null, a missing file does as well. */

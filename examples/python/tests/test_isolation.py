@@ -176,6 +176,29 @@ def test_an_emulator_keeps_its_endpoint_and_its_key(run, aws):
     assert run(*program(text), AWS_ENDPOINT_URL=aws.url, **keys) == ["minio"] * 3
 
 
+def test_a_key_that_the_test_sets_has_no_token_but_a_handler_has_one(run, save):
+    save({"token_of.py": "import os; handler = lambda event, context: os.environ.get('AWS_SESSION_TOKEN')"})
+    text = """
+        import boto3, lambdainvoke
+        with lambdainvoke.Engine() as engine:
+            print(engine.function("f", "token_of.handler", code=".").invoke())
+        os.environ.update(AWS_ACCESS_KEY_ID="minio", AWS_SECRET_ACCESS_KEY="minio")
+        print(boto3.Session().get_credentials().token)
+    """
+    assert run(*program(text), AWS_SESSION_TOKEN="invented", **IN_VARIABLES) == ["testing", "None"]
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="it uses printenv")
+def test_a_child_finds_no_profile_after_the_variables_were_cleared(run):
+    text = """
+        import lambdainvoke
+        os.environ.clear()
+        os.system("/usr/bin/printenv AWS_SHARED_CREDENTIALS_FILE")
+        subprocess.run(["/usr/bin/printenv", "AWS_CONFIG_FILE"])
+    """
+    assert run(*program(text)) == [os.devnull] * 2
+
+
 def test_the_test_can_name_a_default_endpoint_after_the_import(run, aws):
     text = f"""
         del os.environ["AWS_ENDPOINT_URL"]

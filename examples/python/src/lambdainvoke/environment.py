@@ -121,7 +121,7 @@ class Environment:
         defaults, given = self._given_variables
         uses_network = self.engine.uses_network
         key = os.environ.get("AWS_ACCESS_KEY_ID")
-        has_test_key = key is not None and not isolation.is_key_of_aws(key)
+        has_test_key = key not in (None, isolation.PLACEHOLDER) and not isolation.is_key_of_aws(key or "")
         own = {
             **({} if uses_network or has_test_key else _CREDENTIALS),
             "LAMBDA_TASK_ROOT": code.folder,

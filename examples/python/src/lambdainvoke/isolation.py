@@ -44,9 +44,11 @@ _REMOVED = (
     "AWS_WEB_IDENTITY_TOKEN_FILE",
     "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
     "AWS_CONTAINER_CREDENTIALS_FULL_URI",
+    # With these, an SDK ignores or rejects an endpoint.
+    "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS",
+    "AWS_USE_FIPS_ENDPOINT",
+    "AWS_USE_DUALSTACK_ENDPOINT",
 )
-# With these, an SDK ignores or rejects our endpoint.
-_AGAINST_ENDPOINTS = ("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "AWS_USE_FIPS_ENDPOINT", "AWS_USE_DUALSTACK_ENDPOINT")
 
 
 class _Change(NamedTuple):
@@ -97,8 +99,7 @@ def _list_changes() -> dict[str, _Change]:
     key = os.environ.get("AWS_ACCESS_KEY_ID")
     if not key or is_key_of_aws(key):
         wanted |= dict.fromkeys(KEYS, PLACEHOLDER)
-    if not os.environ.get(_ENDPOINT):
-        wanted |= dict.fromkeys(_AGAINST_ENDPOINTS)
+        wanted["AWS_SESSION_TOKEN"] = None  # an emulator would reject it beside a key that the test sets later
     changes = {name: _Change(os.environ.get(name), value) for name, value in wanted.items()}
     return {name: change for name, change in changes.items() if change.real != change.isolated}
 
@@ -150,11 +151,16 @@ def import_changes(changes: Mapping[str, list[str | None]]) -> None:
 # ---- child processes
 
 
+def _list_ours() -> dict[str, str]:
+    return {**_WITHOUT_PROFILES, _ENDPOINT: _State.endpoint, _OWN_ENDPOINT: _State.endpoint}
+
+
 def _unset(unset: Callable[[Any], None], name: str | bytes) -> None:
-    """When an endpoint of the test or of a function is removed, ours returns."""
+    """When one of our variables is removed, as by os.environ.clear(), child processes still get it."""
     unset(name)
-    if os.fsdecode(name) == _ENDPOINT and not uses_network():
-        os.putenv(_ENDPOINT, _State.endpoint)
+    value = _list_ours().get(os.fsdecode(name))
+    if value is not None and not uses_network():
+        os.putenv(name, value)
 
 
 def _execute_child(
@@ -174,8 +180,7 @@ def _execute_child(
     if not uses_network() and not is_inheriting:
         given = os.environ if env is None else env
         names = set(map(os.fsdecode, given))
-        ours = {**_WITHOUT_PROFILES, _ENDPOINT: _State.endpoint, _OWN_ENDPOINT: _State.endpoint}
-        env = {name: value for name, value in ours.items() if name not in names} | dict(given)
+        env = {name: value for name, value in _list_ours().items() if name not in names} | dict(given)
     execute(child, args, executable, preexec_fn, close_fds, pass_fds, cwd, env, *rest)
 
 
