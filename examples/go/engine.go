@@ -113,7 +113,7 @@ func (e *Engine) chooseStart() (err error) {
 			return fmt.Errorf("LAMBDAINVOKE_START must be now or a date such as 2026-06-01T12:00:00Z, but is %q", text)
 		}
 	case e.isExplored:
-		e.config.Start = e.t.(*scenario).search.start()
+		e.config.Start = e.t.(*scenario).search.start(time.Now().Truncate(time.Second))
 	default:
 		e.config.Start = time.Now().Truncate(time.Second)
 	}

@@ -75,7 +75,11 @@ func ExploreWithConfig(t testing.TB, config ExploreConfig, test func(t testing.T
 	}
 	report := search.report()
 	if report.token != "" {
-		report.Text += fmt.Sprintf("\nTo run only this scenario: LAMBDAINVOKE_REPLAY=%s go test -run %s", report.token, patternOf(t.Name()))
+		variables := "LAMBDAINVOKE_REPLAY=" + report.token
+		if start := os.Getenv("LAMBDAINVOKE_START"); start != "" {
+			variables += " LAMBDAINVOKE_START=" + start
+		}
+		report.Text += fmt.Sprintf("\nTo run only this scenario: %s go test -run %s", variables, patternOf(t.Name()))
 	}
 	if len(report.findings) > 0 {
 		report.Text += fmt.Sprintf("\nTo accept what was found, set in the ExploreConfig: Accept: %#v", slices.Concat(config.Accept, report.findings))

@@ -9,7 +9,7 @@ extern li_status goWrite(void *user, char *data, size_t len);
 
 // These are private exports of the library, which lib/base/private.h describes.
 void li_private_explorer_message(li_explorer *explorer, const char *message);
-uint64_t li_private_explorer_start_ms(li_explorer *explorer);
+uint64_t li_private_explorer_start_ms(li_explorer *explorer, uint64_t wanted_ms);
 uint32_t li_private_explore_http(li_invocation *invocation, const char *method, const char *host, const char *where, uint32_t possible);
 li_status li_private_explore_sdk(li_engine *engine, li_invocation *invocation, const char *message, const li_writer *reply);
 */
@@ -90,8 +90,8 @@ func (s *search) next() (hasNext, isShown bool) {
 }
 
 // start returns the date for the current scenario's clock.
-func (s *search) start() time.Time {
-	return time.UnixMilli(int64(C.li_private_explorer_start_ms(s.handle)))
+func (s *search) start(wanted time.Time) time.Time {
+	return time.UnixMilli(int64(C.li_private_explorer_start_ms(s.handle, C.uint64_t(wanted.UnixMilli()))))
 }
 
 func (s *search) attach(n *native) error {

@@ -8,16 +8,19 @@
 li_status lii_kit_choose_start(li_explorer *explorer, uint64_t *start_ms, li_error *err)
 {
     char text[LII_KIT_VARIABLE_SIZE];
-    int64_t date_ms;
+    int is_fixed = lii_kit_read_variable("LAMBDAINVOKE_START", text) && strcmp(text, "now") != 0;
+    int64_t date_ms = (int64_t)(lii_os_wall_ms() / 1000 * 1000);
+    uint64_t explored_ms;
 
-    if (!lii_kit_read_variable("LAMBDAINVOKE_START", text) || strcmp(text, "now") == 0) {
-        *start_ms = explorer ? li_private_explorer_start_ms(explorer) : lii_os_wall_ms() / 1000 * 1000;
-        return LI_OK;
-    }
-    if (lii_time_read(text, &date_ms) != 0 || date_ms < 0)
+    if (is_fixed && (lii_time_read(text, &date_ms) != 0 || date_ms < 0))
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "LAMBDAINVOKE_START",
                          "LAMBDAINVOKE_START must be now or a date such as 2026-06-01T12:00:00Z, but is \"%s\"", text);
     *start_ms = (uint64_t)date_ms;
+    if (!explorer)
+        return LI_OK;
+    explored_ms = li_private_explorer_start_ms(explorer, *start_ms);
+    if (!is_fixed)
+        *start_ms = explored_ms;
     return LI_OK;
 }
 

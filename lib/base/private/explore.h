@@ -8,9 +8,9 @@
 
 /* Pass the message of the test's failure before li_explorer_end, for the accepted findings that end with " => text". */
 LI_API void li_private_explorer_message(li_explorer *explorer, const char *message);
-/* The date for the clock of the current scenario, in a language whose handlers read the real clock. It is the second at
- * which the search began, and tokens then end with it. A token that does not fit at the present is replayed at its date. */
-LI_API uint64_t li_private_explorer_start_ms(li_explorer *explorer);
+/* The date for the clock of the current scenario, in a language whose handlers read the real clock. It is the wanted_ms
+ * of the first call, and tokens then end with it. A token that does not fit at that date is replayed at its own. */
+LI_API uint64_t li_private_explorer_start_ms(li_explorer *explorer, uint64_t wanted_ms);
 /* Fill bytes with values that are the same in each scenario. Returns 0 if the handler is to get real random ones instead. */
 LI_API int li_private_explorer_random(li_explorer *explorer, unsigned char *bytes, size_t n);
 /* li_explore_call for an HTTP request that is not the AWS SDK's. host has no port, which may differ between runs. possible may

@@ -6,7 +6,6 @@
 
 #include "base/error.h"
 #include "base/hash.h"
-#include "base/os.h"
 #include "base/private.h"
 #include "base/options.h"
 
@@ -201,13 +200,13 @@ static void begin_search_again(li_explorer *x)
     lii_buf_clear(&x->first_points);
 }
 
-uint64_t li_private_explorer_start_ms(li_explorer *x)
+uint64_t li_private_explorer_start_ms(li_explorer *x, uint64_t wanted_ms)
 {
     uint64_t start_ms;
 
     pthread_mutex_lock(&x->lock);
     if (x->start_ms == 0)
-        x->start_ms = lii_os_wall_ms() / 1000 * 1000;
+        x->start_ms = wanted_ms;
     start_ms = x->start_ms;
     pthread_mutex_unlock(&x->lock);
     return start_ms;

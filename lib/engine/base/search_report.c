@@ -4,6 +4,8 @@
 #include "base/options.h"
 #include "engine/base/search.h"
 
+#include "base/time.h"
+
 static const char *count_faults_in_words(uint32_t n)
 {
     static const char *const amounts[LII_SCENARIO_FAULTS_MAX + 1] = { "no fault", "one fault", "two faults",
@@ -102,11 +104,24 @@ static void write_bug(li_explorer *x)
     write_reservations(x);
 }
 
+/* A bug that depends on the calendar would otherwise look fixed. */
+static void write_token_date(li_explorer *x)
+{
+    char date[LII_TIME_SIZE];
+
+    if (x->start_ms == 0 || x->start_ms == x->token_start_ms)
+        return;
+    lii_time_s(x->token_start_ms, date);
+    lii_buf_addf(&x->text, "\nThe token is of another date. If the bug depends on that, set LAMBDAINVOKE_START=%s.",
+                 date);
+}
+
 static void write_pass(li_explorer *x)
 {
     if (x->has_token) {
         lii_buf_add_z(&x->text, "The test passes in the replayed scenario, ");
         write_faults(x);
+        write_token_date(x);
         return;
     }
     if (!x->has_engine)

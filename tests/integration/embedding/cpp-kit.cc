@@ -285,6 +285,15 @@ static void a_token_replays_at_the_present_or_else_at_its_date()
         assert(has(replay(has_a_schedule, undated + "@1500000000"), "does not fit"));
     }
     assert(has(replay(drops_stale_events, undated + "@"), "is not the token"));
+
+    const auto fails_in_2001 = [&](test &app) { return drops_stale_events(app) || app.now() >= before; };
+    li_explore_options options = LI_EXPLORE_OPTIONS_INIT;
+    const std::string dated = undated + "@1000000000";
+    options.token = dated.c_str();
+    assert(has(test::explore(fails_in_2001, options), "set LAMBDAINVOKE_START=2001-09-09T01:46:40Z"));
+    setenv("LAMBDAINVOKE_START", "2100-01-01T00:00:00Z", 1);
+    assert(token_in(error_of([&] { test::explore(drops_stale_events); })) == undated + "@4102444800");
+    unsetenv("LAMBDAINVOKE_START");
 }
 
 static void lost_and_paused_events_are_shown()
