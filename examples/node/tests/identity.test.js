@@ -106,6 +106,18 @@ test("a worker keeps the process's options, and a subclass of Worker its methods
   assert.deepEqual(run(`return runChild(...${args})`, { NODE_OPTIONS: '--max-old-space-size=999' }).seen, [true, 'own'])
 })
 
+test('a child or a worker with variables of its own finds no profile', () => {
+  const show = "[process.env.AWS_SHARED_CREDENTIALS_FILE, process.env.AWS_CONFIG_FILE].join(' ')"
+  const { seen } = run(`
+    const { execFile, execFileSync: runNow } = require('node:child_process')
+    const command = [process.execPath, ['-p', "${show}"], { env: { AWS_CONFIG_FILE: 'own' }, encoding: 'utf8' }]
+    const worker = new Worker("require('node:worker_threads').parentPort.postMessage(${show})", { ...command[2], eval: true })
+    const [ofWorker] = await require('node:events').once(worker, 'message')
+    const { stdout } = await require('node:util').promisify(execFile)(...command)
+    return [ofWorker, stdout.trim(), runNow(...command).trim()]`)
+  assert.deepEqual(seen, Array(3).fill(`${require('node:os').devNull} own`))
+})
+
 test("a child that imports the package does not take its parent's endpoint for an emulator", () => {
   const child = `${COMMON} new (require('lambdainvoke').Engine)()
     outcome(new SQS().listQueues()).then(seen => console.log(JSON.stringify(seen)))`

@@ -11,7 +11,7 @@ const { isAbsolute, resolve } = require('node:path')
 const { fileURLToPath } = require('node:url')
 const { isWithin } = require('../modules/resolve.js')
 const { running } = require('./scope.js')
-const { callersOf, isMock, isRunner } = require('./wrap.js')
+const { findOptionsIndex, callersOf, isMock, isRunner } = require('./wrap.js')
 
 // What each function does with its first arguments: r reads a path, w writes it, o opens it with the flags that follow, and - is no path.
 const USES = {
@@ -75,7 +75,6 @@ function registerFs(wrappers) {
   }
 }
 
-// The options of these functions follow the command, or its list of arguments.
 function registerChildren(wrappers) {
   const cwdOf = given => (typeof given === 'string' || !given ? resolve(conditions().cwd, given ?? '') : given)
   wrappers.around(childProcess.ChildProcess.prototype, 'spawn', (usual, self, [options]) =>
@@ -83,7 +82,7 @@ function registerChildren(wrappers) {
   )
   for (const name of ['execSync', 'execFileSync', 'spawnSync']) {
     wrappers.around(childProcess, name, (usual, self, args) => {
-      const i = name !== 'execSync' && (Array.isArray(args[1]) || args.length > 2) ? 2 : 1
+      const i = findOptionsIndex(name, args)
       if (conditions()) args[i] = { ...args[i], cwd: cwdOf(args[i]?.cwd) }
       return usual.apply(self, args)
     })

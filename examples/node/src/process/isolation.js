@@ -4,12 +4,14 @@
 // workers, exit hooks and child processes get them too. Their SDKs are sent to the endpoint of refusing-server.js, and
 // those in Node.js get preload.js. patches.js calls it.
 
+const childProcess = require('node:child_process')
 const { devNull } = require('node:os')
 const { join } = require('node:path')
 const tls = require('node:tls')
 const threads = require('node:worker_threads')
 const { HAS_PACKAGE, OWN_ENDPOINT, USE_AWS } = require('../sdk/aws-hosts.js')
 const { outside } = require('./scope.js')
+const { Wrappers, findOptionsIndex } = require('./wrap.js')
 
 const PLACEHOLDER = 'testing'
 const START_MS = 60000 // for the server's thread
@@ -152,11 +154,40 @@ function takeBack(realm, asker) {
   if (askers.delete(asker)) hide(realm)
 }
 
+// A child or a worker with variables of its own would find the profiles in the home folder. It gets those of these that it lacks.
+function listDefaults() {
+  if (!isInEffect()) return {}
+  const all = { ...SOURCES, AWS_ENDPOINT_URL: endpoint, [OWN_ENDPOINT]: endpoint }
+  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined))
+}
+
 // Node reads NODE_OPTIONS for a worker only if it is given its variables.
 function constructWorker(Worker, [file, options], target) {
-  const env = options?.env ?? (isInEffect() ? outside(() => ({ ...process.env })) : undefined)
+  const given = options?.env ?? (isInEffect() ? outside(() => ({ ...process.env })) : undefined)
+  const env = typeof given === 'object' ? { ...listDefaults(), ...given } : given
   return Reflect.construct(Worker, [file, { ...options, env }], target)
 }
+
+// These wrappers stay, and those of files.js go around them.
+function wrapChildren() {
+  const wrappers = new Wrappers()
+  wrappers.around(childProcess.ChildProcess.prototype, 'spawn', (usual, self, [options]) => {
+    const given = options?.envPairs
+    if (!Array.isArray(given)) return usual.call(self, options)
+    const lacking = Object.entries(listDefaults()).filter(([name]) => !given.some(pair => pair.startsWith(`${name}=`)))
+    return usual.call(self, { ...options, envPairs: [...given, ...lacking.map(pair => pair.join('='))] })
+  })
+  for (const name of ['execSync', 'execFileSync', 'spawnSync']) {
+    wrappers.around(childProcess, name, (usual, self, args) => {
+      const i = findOptionsIndex(name, args)
+      if (args[i]?.env) args[i] = { ...args[i], env: { ...listDefaults(), ...args[i].env } }
+      return usual.apply(self, args)
+    })
+  }
+  wrappers.apply()
+}
+
+wrapChildren()
 
 function register(wrappers, realm, guards, fromImport) {
   if (realm !== globalThis) return

@@ -132,7 +132,11 @@ function makeTrace() {
   return trace
 }
 
+// The options of execSync, execFileSync and spawnSync follow the command, or its list of arguments.
+const findOptionsIndex = (name, args) => (name !== 'execSync' && (Array.isArray(args[1]) || args.length > 2) ? 2 : 1)
+
 module.exports = {
+  findOptionsIndex,
   MAX_FRAMES,
   Wrappers,
   callersOf,

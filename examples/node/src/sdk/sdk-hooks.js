@@ -41,7 +41,7 @@ const withoutEngine = {
     const faked = await askFake?.(request)
     if (faked) return faked
     const text =
-      `a request for ${isAwsHost(request.hostname) ? request.hostname : 'AWS'} was not sent to AWS, because this process has imported lambdainvoke, ` +
+      `a request${isAwsHost(request.hostname) ? ` for ${request.hostname}` : ''} was not sent to AWS, because this process has imported lambdainvoke, ` +
       `and no engine is open. Open an engine, give the client an endpoint, or set ${USE_AWS}=1 to use your account`
     printedFindings.add('refusal', text, text, false)
     throw new LambdaError('LI_E_NOTSUP', text)
