@@ -49,7 +49,18 @@ test('importing the package only defines awslambda, and guards the ways to AWS',
   )
   assert.deepEqual(
     changed.map(([name]) => name),
-    ['structuredClone', 'awslambda', 'env', 'connect', 'write', 'connect', '_resolveFilename']
+    [
+      'structuredClone',
+      'awslambda',
+      'env',
+      'connect',
+      'write',
+      'connect',
+      '_resolveFilename',
+      'execFileSync',
+      'execSync',
+      'spawnSync'
+    ]
   )
 })
 
