@@ -62,8 +62,8 @@ def environment(home):
         "SAM_CLI_TELEMETRY": "0", "CHECKPOINT_DISABLE": "1", "PYTHONDONTWRITEBYTECODE": "1",
         "PKG_CONFIG_PATH": str(PREFIX / "lib/pkgconfig"), "LD_LIBRARY_PATH": str(PREFIX / "lib"), "MANPATH": f"{PREFIX}/share/man:",
         "PYTHONPATH": str(BUILD / "guides/python"), "NODE_PATH": str(VENV / "node/node_modules"),
-        # The upgrade step for a test in Go that prints the time of day.
-        **({"LAMBDAINVOKE_START": "2026-01-01T00:00:00Z"} if IS_RELEASED and PAGE.endswith("testing-go.md") else {}),
+        # The upgrade step for the tests that expect a time of day.
+        **({"LAMBDAINVOKE_START": "2026-01-01T00:00:00Z"} if IS_RELEASED and Path(PAGE).stem in ("testing-go", "triggers-and-mappings-c") else {}),
         "PAGE": os.path.abspath(PAGE),  # a frozen page uses today's checkout
         # Compilers keep their toolchains and caches in the real home folder.
         **{name: os.environ.get(name, str(Path.home() / folder))

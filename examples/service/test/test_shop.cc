@@ -14,6 +14,8 @@ struct Shop : testing::Test {
     void wire(lambdainvoke::test &shop)
     {
         mails.clear();
+        shop.start_at(std::chrono::system_clock::from_time_t(
+            1767225600)); // at midnight, so that no test meets the reminder by chance
         shop.use_job_defaults();
         wire_shop(shop, [this](std::string_view id, std::string_view text) {
             if (is_mail_down)
