@@ -189,7 +189,8 @@ def wrong_days(server):
         server.ask("SET statement_timeout = 0; SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'lambdainvoke'",
                    may_fail=True)
         accepted += put("with a statement_timeout of 1 ms", [202, 500, 503])
-        server.ask("SET statement_timeout = 0; ALTER ROLE test RESET statement_timeout", may_fail=True)
+        reset = "SET statement_timeout = 0; ALTER ROLE test RESET statement_timeout; SELECT 'reset'"  # the timeout may cancel its SET
+        wait_until("the timeout to be reset", lambda: server.ask(reset, may_fail=True) == "reset")
         server.ask("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'lambdainvoke'", may_fail=True)
         accepted += wait_until("it accepts again", lambda: put("after it", [202, 500]))
         wait_until("all have run", lambda: metric(one, "events_succeeded_total") >= accepted)
