@@ -14,5 +14,5 @@ $(O)/lambdainvoke: $(call objects,$(CLI_SRC)) $(O)/low.a $(CORE_SO) $(PARTS_SO)
 
 # The page of `lambdainvoke jobs FILE web` builds on the stylesheet and the helpers of the web console.
 $(call objects,lib/cli/jobs_web.c): $(O)/jobs_page.h
-$(O)/jobs_page.h: $(CONSOLE)/page.css $(CONSOLE)/base.js $(wildcard lib/cli/page/*) lib/server/server.mk
+$(O)/jobs_page.h: $(CONSOLE)/page.css $(CONSOLE_BASE) $(wildcard lib/cli/page/*) lib/server/server.mk
 	$(embed_page)

@@ -21,7 +21,8 @@ $(O)/lambdainvoked: $(call objects,$(HOST_SRC)) $(O)/low.a $(CORE_SO) $(PARTS_SO
 # The web console is one HTML document, joined from the files in lib/server/console. Its Content-Security-Policy names the style and the
 # script by their hashes.
 CONSOLE := lib/server/console
-CONSOLE_JS := $(patsubst %,$(CONSOLE)/%.js,base names logs test code mappings resources triggers durable events settings permissions invocations route_form problems routes diagram main)
+CONSOLE_BASE := $(patsubst %,$(CONSOLE)/%.js,base dom controls)
+CONSOLE_JS := $(CONSOLE_BASE) $(patsubst %,$(CONSOLE)/%.js,names logs test code mappings resources triggers durable events settings permissions invocations route_form problems routes diagram main)
 hash = $$(env printf "$$({ echo; cat $(1); } | sha256sum | sed 's/ .*//; s/../\\x&/g')" | base64)
 # The recipe for a header with the page whose HTML, CSS and JavaScript files are the prerequisites. cli.mk uses it too.
 define embed_page

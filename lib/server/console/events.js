@@ -76,7 +76,7 @@ async function messages(name) {
               "details",
               {},
               el("summary", {}, instant(+m.Attributes.SentTimestamp), " ", el("code", {}, m.Body.slice(0, 70))),
-              el("pre", {}, indented(expanded(m.Body)).slice(0, SHOWN)),
+              el("pre", {}, pretty(expanded(m.Body)).slice(0, SHOWN)),
             ),
           ),
       ];

@@ -8,6 +8,7 @@ function polled(e, load, show) {
   let shown,
     newest = 0;
   e.dataset.polled = "";
+  e.dataset.key = ++lively.count;
   e.poll = async () => {
     const mine = ++newest,
       data = await load().catch((error) => ({ error: error.message })),
@@ -106,22 +107,10 @@ async function invocation_list() {
 
 // ---- payloads and logs
 
-// JSON.parse would round large numbers, so this indents the text itself.
-function indented(text) {
-  if (text.length > SHOWN || read(text) === undefined) return text;
-  let depth = 0;
-  const next_line = (change) => "\n" + "  ".repeat(Math.min((depth += change), 40));
-  return text.replace(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
-    if (token === "{" || token === "[") return token + next_line(1);
-    if (token === "}" || token === "]") return next_line(-1) + token;
-    return token === "," ? "," + next_line(0) : token === ":" ? ": " : token.trim();
-  });
-}
-
 // The members whose strings often hold JSON: the body of an SQS message or an HTTP request or response, and the Message of SNS.
 const NESTED_MEMBER = /^"(body|Message|MessageBody|Detail)"$/;
 
-// Puts the objects and arrays in those strings in their place. It works on the text, for the same reason as `indented`.
+// Puts the objects and arrays in those strings in their place. It works on the text, for the same reason as `pretty`.
 function expanded(text, depth = 0) {
   if (text.length > SHOWN || depth > 4 || read(text) === undefined) return text;
   let previous = ["", ""];
@@ -136,13 +125,13 @@ function expanded(text, depth = 0) {
 // A function gets a body as a string, so the heading says when it is shown as JSON, and can turn that off.
 function show_payload(pre, text) {
   const whole = expanded(text),
-    box = el("input", { type: "checkbox", checked: true, onchange: () => show_text(pre, indented(box.checked ? whole : text)) });
+    box = el("input", { type: "checkbox", checked: true, onchange: () => show_text(pre, pretty(box.checked ? whole : text)) });
   box.onchange();
   return whole !== text && el("label", {}, box, "Parse JSON in strings");
 }
 
 function payload_section(title, of, key, opened) {
-  const pre = el("pre", { tabIndex: 0, ariaLabel: title }),
+  const pre = el("pre", { tabIndex: 0, ariaLabel: title, "data-key": ++lively.count }),
     toggle = key !== "Log" && show_payload(pre, of[key]);
   if (key === "Log") show_log(pre, of[key], opened);
   return el("section", {}, h2(title, of[key + "IsTruncated"] && small(` truncated; it has ${size(of[key + "Bytes"])}`), toggle), pre);
@@ -257,7 +246,7 @@ function moment_cells(m, axis) {
   ];
 }
 
-// Each row is indented below the invocation that caused it. A step of an event stands at the depth of the event's invocations.
+// Each row is pretty below the invocation that caused it. A step of an event stands at the depth of the event's invocations.
 function depths_of(moments) {
   const by_segment = new Map(),
     by_id = new Map(),

@@ -19,7 +19,7 @@ function log_line(text) {
     { className: "json" },
     el("summary", {}, level && el("b", { className: LEVEL_TONES[level] }, level + " "), typeof message === "string" ? message : JSON.stringify(message)),
   );
-  details.ontoggle = () => details.children.length === 1 && details.append(el("div", {}, prefix, indented(json)));
+  details.ontoggle = () => details.children.length === 1 && details.append(el("div", {}, prefix, pretty(json)));
   return details;
 }
 

@@ -149,11 +149,11 @@ async function draw() {
   if (name === ALL) {
     const [title, view] = PAGES[state.view],
       content = await view();
-    if (mine === drawn) fill(main, el("a", { id: "back", href: "#/" }, "‹ Functions"), el("h1", {}, title), el("div", { id: "view" }, content));
+    if (mine === drawn) fill(main, el("a", { id: "back", href: "#/" }, "‹ Functions"), el("h1", {}, title), el("div", { id: "view", "data-key": mine }, content));
     return;
   }
   if (name === "+" || state.functions.length === 0)
-    return fill(main, el("a", { id: "back", href: "#/" }, "‹ Functions"), el("div", { id: "view" }, new_view()));
+    return fill(main, el("a", { id: "back", href: "#/" }, "‹ Functions"), el("div", { id: "view", "data-key": mine }, new_view()));
   if (!name) return fill(main, quiet("Select a function on the left, or press / to search by name."));
   const tabs = Object.entries(VIEWS).map(([view, [label]], i) =>
     el("a", { href: `#/${name}/${view}`, "aria-current": view === state.view ? "page" : undefined, title: `Shortcut: ${i + 1}` }, label),
@@ -170,7 +170,7 @@ async function draw() {
     el("div", { id: "head" }, flow),
     problems_section(name),
     el("nav", { className: "tabs", ariaLabel: "Views" }, tabs),
-    el("div", { id: "view" }, content),
+    el("div", { id: "view", "data-key": mine }, content),
   );
 }
 
@@ -280,7 +280,7 @@ async function look() {
     is_stale = false;
     list_journal();
     await functions();
-    for (const e of document.querySelectorAll("[data-live]")) if (!e.querySelector("[data-sure]")) await e.news();
+    for (const e of document.querySelectorAll("[data-live]")) await e.news();
   } catch (e) {
     $("#gone").textContent = `${e.message} Retrying every second.`;
     $("#gone").hidden = false;
@@ -317,17 +317,16 @@ function keys() {
 }
 document.addEventListener("keydown", (e) => {
   const at = e.target,
-    is_field = /^(INPUT|TEXTAREA|SELECT)$/.test(at.tagName),
     links = [...document.querySelectorAll("#functions a")],
     names = Object.keys(VIEWS);
   if (e.key === "Enter" && (e.ctrlKey || e.metaKey))
     (at.closest("form, section, #view") ?? $("#view"))?.querySelector("button.main")?.click();
-  else if (e.key === "Escape" && is_field) at.blur();
+  else if (e.key === "Escape" && is_field(at)) at.blur();
   else if ((e.key === "ArrowDown" || e.key === "ArrowUp") && (at.id === "find" || links.includes(at))) {
     const next = links[links.indexOf(at) + (e.key === "ArrowDown" ? 1 : -1)];
     (next ?? (e.key === "ArrowUp" ? $("#find") : at)).focus();
   } else if (e.key === "Enter" && at.id === "find") links[0]?.click();
-  else if (is_field || e.ctrlKey || e.metaKey || e.altKey || $("dialog[open]")) return;
+  else if (is_field(at) || e.ctrlKey || e.metaKey || e.altKey || $("dialog[open]")) return;
   else if (e.key === "/") $("#find").focus();
   else if (e.key === "?") keys();
   else if (e.key === "n") $("#next")?.click();

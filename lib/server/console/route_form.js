@@ -41,7 +41,7 @@ function route_response({ response, text, ms }) {
   if (response.type === "opaqueredirect") return quiet("The route has responded with a redirect, which a browser hides. Invocations has the function's response.");
   const pre = el("pre", { tabIndex: 0, ariaLabel: "Response body" }),
     tone = { 4: "warn", 5: "bad" }[Math.floor(response.status / 100)] ?? "good";
-  show_text(pre, indented(text));
+  show_text(pre, pretty(text));
   return [
     line(el("b", { className: tone }, `HTTP ${response.status}`), small(span(ms))),
     text !== "" && pre,
@@ -101,6 +101,7 @@ function open_route_form({ method, route, prefix, path, name, trigger }) {
     return "";
   };
   const close = () => dialog.close();
+  fill(dialog);
   fill(
     dialog,
     line(el("b", { className: "mono" }, `${method} ${route}`), name && el("a", { href: `#/${name}/invocations`, onclick: close }, "Invocations"), button("Close", close, { className: "end" })),

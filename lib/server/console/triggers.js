@@ -227,6 +227,7 @@ function trigger_form(versions, resources) {
     const patterned = kind.fields.some((f) => /pattern$|filterPolicy/i.test(f.name) && f.type !== "list");
     const main = first.length ? first : rest.splice(0, 2);
     if (patterned) main.push(...rest.splice(0, rest.findIndex((f) => /pattern$|filterPolicy/i.test(f.name)) + 1));
+    fill(fields);
     fill(
       fields,
       main.map(row),
@@ -326,6 +327,7 @@ function trigger_row(t, happen) {
         : [
             kind_of(t).occurrence &&
               plain("Simulate event …", () => {
+                fill(happen);
                 fill(happen, occurrence(t));
                 $("#occurrence").focus();
               }),

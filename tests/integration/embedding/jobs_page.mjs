@@ -17,16 +17,8 @@ try {
   await page.setViewport({ width: 1000, height: 560 });
 
   const shows = (selector, text) => page.waitForFunction((s, t) => document.querySelector(s)?.textContent.includes(t), {}, selector, text);
-  const press = (selector, text, times = 1) =>
-    page.$eval(
-      selector,
-      (within, t, n) => {
-        const target = [...within.querySelectorAll("a, button")].find((e) => e.textContent.startsWith(t));
-        for (let i = 0; i < n; i++) target.click();
-      },
-      text,
-      times,
-    );
+  const press = (selector, text) =>
+    page.$eval(selector, (within, t) => [...within.querySelectorAll("a, button")].find((e) => e.textContent.startsWith(t)).click(), text);
   const save = (name) => process.env.SCREENSHOTS && page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}.png` });
 
   await page.goto(url);
@@ -34,9 +26,11 @@ try {
   await press("#counts", "webhook");
   await shows("#jobs", "HttpError: HTTP 503");
   await save("jobs");
-  await press("#jobs", "Cancel", 2);
+  await press("#jobs", "Cancel");
+  await press("#confirm", "Cancel");
   await shows("#states", "Retrying 11");
-  await press("#bulk", "Run all now", 2);
+  await press("#bulk", "Run all now");
+  await press("#confirm", "Run all now");
   await shows("#done", "Made 11 jobs due");
 
   await shows("#destinations", "call 1");
@@ -67,7 +61,8 @@ try {
   await shows("#title", "export");
   await press("#states", "Running");
   await shows("#pager", "of 1");
-  await press("#jobs", "Cancel", 2);
+  await press("#jobs", "Cancel");
+  await press("#confirm", "Cancel");
   await shows("#states", "Running 0");
 
   await press("#counts tr:nth-child(3)", "Pause");
@@ -83,14 +78,17 @@ try {
   await save("job");
   await press("#job", "Retry");
   await shows("#states", "Failed 59");
-  await press("#jobs", "Discard", 2);
+  await press("#jobs", "Discard");
+  await press("#confirm", "Discard");
   await shows("#states", "Failed 58");
-  await press("#bulk", "Retry all", 2);
+  await press("#bulk", "Retry all");
+  await press("#confirm", "Retry all");
   await shows("#done", "Retried 55 jobs");
   await shows("#done", "Left 3 jobs");
   await shows("#done", "has its unique key");
   await shows("#pager", "1–3 of 3");
-  await press("#bulk", "Discard all", 2);
+  await press("#bulk", "Discard all");
+  await press("#confirm", "Discard all");
   await shows("#states", "Failed 0");
   await shows("#states", "Due 56");
 
