@@ -54,9 +54,10 @@ LI_API li_status li_private_stream_deploy(struct li_api *api, const char *name, 
  * versions, aliases and reserved concurrency. If it has these settings already, nothing happens. */
 LI_API li_status li_private_function_replace(li_engine *engine, const li_function_spec *spec, li_error *err);
 
-/* A template is about to delete this function, or an alias of it. The queued events that have no failure destination
- * are then dropped after a second, and not after their retries. */
-LI_API void li_private_events_undeploy(li_engine *engine, const char *name);
+/* Mark a function while a template deletes it, or one of its aliases. The queued events then wait for it to be created
+ * again, until their maximum age, and use no retry. Errors: those of a shared queue. */
+LI_API li_status li_private_function_mark_undeploying(li_engine *engine, const char *name, int32_t is_undeploying,
+                                                      li_error *err);
 
 /* As li_local_stream_new, but a stream that exists gets the retention period and the number of shards.
  * Errors: also LI_E_FULL it has too many closed shards for that, and has changed only in part. */

@@ -47,8 +47,8 @@ typedef struct li_private_feeder {
 /* Poll a source of events from now on. An engine must get at most one feeder. Errors: LI_E_NOMEM, and free is not called. */
 LI_API li_status li_private_engine_feed(li_engine *engine, const li_private_feeder *feeder);
 
-/* Events and records wait while can_run of their function's executor returns 0, as they do with a shared queue. Call it
- * before the engine runs. */
+/* Tell the server's engine that code may come and go, also that of a published version. It then logs no warning for a
+ * function that cannot run. Call it before the engine runs. */
 LI_API void li_private_engine_await_code(li_engine *engine);
 
 /* Give a stored engine Lambda's rules. It still keeps failed events and waiting records. Call it right after

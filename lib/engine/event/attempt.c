@@ -242,7 +242,6 @@ static LII_COLD void attempt_gone(lii_lane *lane, const li_lease *lease)
         lii_journal(engine, LI_STEP_RETRY, &header.id, lane->name, header.starts, "function-not-found");
         lii_failed_note_error(&ending);
         lii_attempt_later(lane, lease->token, &header, now_ms + wait_ms);
-        lii_deleted_found(lane);
         return;
     }
     ending.leased = lease->header;
@@ -262,7 +261,7 @@ static LII_COLD void end_zero(lii_lane *lane, const li_lease *lease)
     lii_delivery_begin(lane->engine, &ending);
 }
 
-static LII_COLD void end_too_old(lii_lane *lane, const li_lease *lease, int32_t status_code)
+LII_COLD void lii_lease_expire(lii_lane *lane, const li_lease *lease, int32_t status_code)
 {
     lii_ending ending;
 
@@ -300,7 +299,7 @@ static LII_COLD void attempt_system_error(lii_lane *lane, const li_lease *lease)
 
     lii_retry_rules_of(lane, &rules);
     if (lii_retry_system_fault(engine, &rules, failures, age_at(lane, lease, now_ms), &wait_ms) != LI_VERDICT_RETRY) {
-        end_too_old(lane, lease, 500);
+        lii_lease_expire(lane, lease, 500);
         return;
     }
     lii_journal(engine, LI_STEP_RETRY, &header.id, lane->name, header.starts, "system-error");
@@ -324,7 +323,7 @@ static LII_COLD int throttle(lii_lane *lane, const li_lease *lease, const lii_re
     lii_outcome_throttled(engine, &header.id);
     lii_journal(engine, LI_STEP_THROTTLED, &header.id, lane->name, header.starts, "");
     if (lii_retry_system_fault(engine, rules, n_throttles, age_at(lane, lease, now_ms), &wait_ms) != LI_VERDICT_RETRY) {
-        end_too_old(lane, lease, 429);
+        lii_lease_expire(lane, lease, 429);
         return 0;
     }
     lii_event_count_system_failure(&header);
@@ -367,7 +366,7 @@ static LII_COLD int end_unstarted(lii_lane *lane, const li_lease *lease, uint64_
     if (age_at(lane, lease, now_ms) > AGE_MIN_MS) {
         lii_retry_rules_of(lane, &rules);
         if (age_at(lane, lease, now_ms) > rules.limits.max_age_ms) {
-            end_too_old(lane, lease, 0);
+            lii_lease_expire(lane, lease, 0);
             return 1;
         }
     }

@@ -95,6 +95,7 @@ void lii_batch_give_back(lii_batch *batch);          /* what comes after the one
 void lii_attempt_fast(lii_batch *batch);             /* run them from the first on, as far as the fast path goes */
 void lii_attempt_fast_settle(lii_batch *batch);      /* tell what it has done and not told */
 void lii_attempt_end(li_invocation *invocation);     /* end it as its condition and drop_reason say */
+void lii_lease_expire(lii_lane *lane, const li_lease *lease, int32_t status_code); /* fails an event that is too old */
 void lii_attempt_later(lii_lane *lane, uint64_t token, li_event_header *header, uint64_t due_ms); /* back into the queue until then */
 void lii_lane_throttled(lii_lane *lane);             /* no slot is free for its events */
 void lii_lease_lost(lii_lane *lane, const li_event_header *header); /* what was done under it came too late (REL-17) */

@@ -1,19 +1,14 @@
-/* deleted.c - logs the queued events of a function, version or alias that was deleted, and discards them.
- * settings/remove.c reports the deletion, and attempt.c and outcome.c report the events that meet it later.
+/* deleted.c - logs the queued events of a function, version or alias that was deleted. settings/remove.c reports the
+ * deletion, and outcome.c reports the events that meet it later.
  *
- * On AWS such an event fails with status 404 until its retries are used up (INV-226). That is what happens here if it
- * has an on-failure destination or a dead-letter queue, or if a client has deleted the function, which it may be about
- * to create again. If a template has dropped the function, the retries would only delay the loss, so the event is
- * discarded after a second. */
+ * After a call of the API, such an event fails with status 404 until its retries are used up, as on AWS (INV-226). If a
+ * template has dropped the function, which takes no more than a save, the event waits instead (stranded.c). */
 #include "base/cold.h"
 #include "base/private.h"
 #include "engine/base/timers.h"
 #include "engine/event/event.h"
 
-enum {
-    REPORT_MS = 1000,    /* events that are dropped within this time share a log line */
-    ROUNDS_SPARE = 1000, /* for a shared queue, whose count may be out of date */
-};
+enum { REPORT_MS = 1000 }; /* events that are dropped within this time share a log line */
 
 static int is_deleted_locked(const lii_lane *lane)
 {
@@ -27,57 +22,6 @@ static int has_failure_path_locked(const lii_lane *lane)
     return config && (config->on_failure[0] || config->dead_letter[0]);
 }
 
-static int must_discard(const lii_lane *lane)
-{
-    li_engine *engine = lane->engine;
-    int must;
-
-    pthread_mutex_lock(&engine->lock);
-    must = lane->function->is_undeployed && is_deleted_locked(lane) && !has_failure_path_locked(lane);
-    pthread_mutex_unlock(&engine->lock);
-    return must;
-}
-
-/* ---- discarding */
-
-/* A durable execution outlives its alias. */
-static li_status discard(lii_lane *lane, const li_lease *lease)
-{
-    lii_ending ending;
-
-    if (!must_discard(lane)) {
-        lii_lease_give_back(lane, lease);
-        return LI_E_CONFLICT;
-    }
-    if (lii_lease_end_if_over(lane, lease))
-        return LI_OK;
-    if (lii_lease_stored_state(lease) == LII_LEASE_EXECUTION)
-        return LI_E_STATE;
-    lii_ending_of_lease(&ending, lane, lease, LII_MOVE_FAIL);
-    ending.status_code = 404;
-    ending.error_message = "Function not found";
-    ending.condition = LI_CONDITION_RETRIES_EXHAUSTED;
-    ending.drop_reason = LI_DROP_FUNCTION_DELETED;
-    lii_delivery_begin(lane->engine, &ending);
-    return LI_OK;
-}
-
-/* After an error, the remaining events end by their retries. */
-static void discard_all(lii_lane *lane)
-{
-    li_engine *engine = lane->engine;
-    li_status (*refresh)(li_engine *engine, li_error *err) = atomic_load(&engine->refresh);
-    uint64_t n_discarded = 0;
-
-    if (!must_discard(lane))
-        return;
-    /* another server of a cluster may have created the function again */
-    if (refresh && refresh(engine, NULL) != LI_OK)
-        return;
-    /* events come back if the queue cannot remove them, so their number is limited */
-    lii_lane_sweep(lane, (lii_lane_counts(lane).pending + ROUNDS_SPARE) * LII_BATCH, discard, &n_discarded);
-}
-
 static void timer_run(lii_timer *timer)
 {
     lii_lane *lane = timer->user;
@@ -86,7 +30,6 @@ static void timer_run(lii_timer *timer)
     const char *kept = LII_CONFIG(engine, failed_events) > 0 ? "; the failed events have a copy of each" : "";
     uint64_t n;
 
-    discard_all(lane);
     pthread_mutex_lock(&engine->lock);
     n = lane->deleted.n_dropped;
     lane->deleted.n_dropped = 0;
@@ -122,23 +65,21 @@ LII_COLD void lii_deleted_dropped_locked(lii_lane *lane)
     schedule_locked(lane);
 }
 
-LII_COLD void lii_deleted_found(lii_lane *lane)
+/* The lanes that other servers have created need a tombstone too. */
+li_status li_private_function_mark_undeploying(li_engine *engine, const char *name, int32_t is_undeploying,
+                                               li_error *err)
 {
-    pthread_mutex_lock(&lane->engine->lock);
-    if (lane->function->is_undeployed)
-        schedule_locked(lane);
-    pthread_mutex_unlock(&lane->engine->lock);
-}
-
-void li_private_events_undeploy(li_engine *engine, const char *name)
-{
+    li_status status = is_undeploying ? lii_lanes_open(engine, name, err) : LI_OK;
     li_function *function;
 
+    if (status != LI_OK)
+        return status;
     pthread_mutex_lock(&engine->lock);
     function = lii_function_lookup_locked(engine, name, strlen(name));
     if (function)
-        function->is_undeployed = 1;
+        function->is_undeploying = is_undeploying;
     pthread_mutex_unlock(&engine->lock);
+    return LI_OK;
 }
 
 static void count_locked(lii_lane *lane)
@@ -175,6 +116,8 @@ static void announce(lii_lane *lane, int is_counted)
         fate = "will fail, and be kept with the failed events";
     if (has_failure_path_locked(lane))
         fate = "will fail, and go to the on-failure destination or the dead-letter queue";
+    if (lane->tombstone.is_undeployed)
+        fate = "will wait until a template has it again, at most until the maximum event age";
     if (!is_counted)
         count_locked(lane);
     n = lane->deleted.n_queued;
@@ -184,7 +127,7 @@ static void announce(lii_lane *lane, int is_counted)
                 (unsigned long long)n, n == 1 ? "" : "s", fate);
 }
 
-/* Events that have waited for a handler since a restart now fail like the others. */
+/* Events that have waited for a handler since a restart now share the fate of the others. */
 static void stop_waiting(lii_lane *lane)
 {
     li_engine *engine = lane->engine;
@@ -209,6 +152,5 @@ LII_COLD void lii_deleted_begin(li_function *function, const char *qualifier)
             continue;
         announce(lane, qualifier == NULL);
         stop_waiting(lane);
-        lii_deleted_found(lane);
     }
 }

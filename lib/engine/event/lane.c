@@ -68,6 +68,7 @@ LII_COLD li_status lii_lane_get_locked(li_function *function, const char *qualif
     lane->timer.run = lii_lane_run;
     lane->timer.user = lane;
     atomic_init(&lane->armed_ns, LI_NEVER);
+    atomic_init(&lane->first_born_ms, UINT64_MAX);
     lane->next = function->locked.lanes;
     function->locked.lanes = lane;
     engine->locked.lanes.by_number[lane->number] = lane;
@@ -448,16 +449,25 @@ static LII_COLD int claim_turn_locked(lii_batch *batch, int what, size_t max, ui
     return lii_claim_invite_locked(batch->lane, now_ns);
 }
 
-/* Only a shared queue, or a server that waits for code, lets events wait for a function that cannot run. */
+/* Asks the executor, if events wait for a function that cannot run in this engine. */
 static int is_runnable_here(lii_lane *lane)
 {
     int is_runnable;
 
-    if (!(lane->engine->queue_ops.caps & LI_QUEUE_SHARED) && !lane->engine->awaits_code)
+    if (!lii_engine_asks_executors(lane->engine))
         return 1;
     is_runnable = lii_function_is_runnable(lane->function, lane->qualifier);
     atomic_store_explicit(&lane->is_unrunnable, !is_runnable, memory_order_relaxed);
     return is_runnable;
+}
+
+/* Nothing reports that missing code has appeared, so the lane asks again for as long as events wait. */
+static LII_COLD void unrunnable_turn(lii_lane *lane, uint64_t now_ms)
+{
+    if (lii_call_next_due(lane->engine, lane->number) == UINT64_MAX)
+        return;
+    lii_lane_arm_again(lane, LI_E_NOTSUP, now_ms);
+    lii_stranded_expire(lane);
 }
 
 static void let_next_be_chosen(li_engine *engine, int *is_chosen)
@@ -490,6 +500,7 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold, int *is_
         let_next_be_chosen(engine, is_chosen);
     if (what == LII_LANE_WAITS) {
         lii_lane_warn_if_parked(lane);
+        lii_stranded_expire(lane);
         return 0;
     }
     if (what == LII_LANE_CLAIMED) {
@@ -498,8 +509,8 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold, int *is_
         return 0;
     }
     if (what == LII_LANE_RUNS && !is_runnable_here(lane)) {
-        lii_lane_arm_again(lane, LI_E_NOTSUP, now_ms);
         lii_claim_release(&batch);
+        unrunnable_turn(lane, now_ms);
         return 0;
     }
     if (max == 0) {

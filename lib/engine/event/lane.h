@@ -25,6 +25,7 @@ struct lii_lane {                    /* engine.lock */
     atomic_ullong typical_ns;        /* of a handler's run, for the size of a batch; relaxed: a hint */
     atomic_int has_progress;         /* an event has started or expired since stalls.c has looked */
     atomic_int is_unrunnable;        /* at its last turn, the executor could not run the function in this process */
+    atomic_ullong first_born_ms;     /* stranded.c: when the age of its first event began; UINT64_MAX: not known */
     lii_stall stall;                 /* stalls.c */
     uint64_t n_suspects;             /* suspects.c: its leased events that wait for their turn */
     lii_offer offer;                 /* in poll mode, while an event is due */
@@ -190,15 +191,21 @@ li_status lii_hasten_lane(li_engine *engine, lii_lane *lane, uint32_t number, in
 
 /* Returns whether the lane's events wait for a handler. The code is that of the lane's qualifier, or NULL. */
 int lii_lane_is_parked_locked(const lii_lane *lane, const lii_code *code);
+int lii_lane_is_undeployed_locked(const lii_lane *lane, const lii_code *code); /* a template has dropped its function or alias */
 void lii_lane_warn_if_parked(lii_lane *lane);                 /* logs at most once for each lane */
 /* Returns the lane's alias, or else the number of its primary version if the additional version has no handler. */
 const char *lii_lane_runnable_qualifier(lii_lane *lane, char version[24]);
+
+/* ---- stranded.c: events that wait for a deployment */
+
+const char *lii_stranded_cause_locked(const lii_lane *lane);     /* what is missing, and what to do; NULL: the lane is not stranded */
+li_status lii_stranded_check(li_engine *engine, li_error *err);  /* LI_E_IO: such events wait */
+void lii_stranded_expire(lii_lane *lane);                        /* ends those that are too old, and arms the lane for the next */
 
 /* ---- deleted.c: the events of a function, version or alias that was deleted */
 
 void lii_deleted_count_locked(li_function *function); /* it is being deleted, and is still paused if it was */
 void lii_deleted_begin(li_function *function, const char *qualifier); /* it was deleted just now; qualifier NULL: the whole function */
-void lii_deleted_found(lii_lane *lane);              /* an attempt has not found it */
 void lii_deleted_dropped_locked(lii_lane *lane);     /* count an event for the log */
 
 /* ---- queue_host.c: what a durable queue needs of the engine */

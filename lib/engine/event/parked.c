@@ -41,10 +41,20 @@ static const lii_code *awaited_code_locked(const lii_lane *lane, const lii_code 
     return awaits_handler(code) ? code : NULL;
 }
 
+/* A durable execution outlives its alias, so it does not wait. */
+int lii_lane_is_undeployed_locked(const lii_lane *lane, const lii_code *code)
+{
+    const lii_code *latest = lane->function->latest.locked.code;
+
+    return !code && lane->tombstone.is_undeployed && !(latest && (latest->flags & LI_FUNCTION_DURABLE));
+}
+
 /* Without a store, events that were in the queue at its opening also wait until their function, version or alias is
  * created again. */
 int lii_lane_is_parked_locked(const lii_lane *lane, const lii_code *code)
 {
+    if (lii_lane_is_undeployed_locked(lane, code))
+        return 1;
     if (!code)
         return lane->is_recovered && !lane->function->was_removed && !lane->function->is_stored;
     return awaited_code_locked(lane, code) || lii_is_polled_elsewhere_locked(lane->function, code);
@@ -58,6 +68,8 @@ static const char *warning_locked(const lii_lane *lane, const lii_code *code)
     int has_function = latest && !awaits_handler(latest);
     int is_shared = (lane->engine->queue_ops.caps & LI_QUEUE_SHARED) != 0;
 
+    if (lii_lane_is_undeployed_locked(lane, code))
+        return lane->is_recovered ? "no template has it any more; its events stay queued until one does" : NULL;
     if (lii_is_polled_elsewhere_locked(lane->function, code))
         return "this process has no handler for the function; its events stay queued until a process registers it for "
                "poll mode, or asks for them with li_next";

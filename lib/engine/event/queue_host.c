@@ -117,6 +117,8 @@ LII_COLD li_status li_engine_check_backends(li_engine *engine, li_error *err)
         return LI_E_FORKED;
     status = lii_outages_check(engine, err);
     if (status == LI_OK)
+        status = lii_stranded_check(engine, err);
+    if (status == LI_OK)
         status = lii_stalls_check(engine, err);
     if (status == LI_OK)
         status = lii_overdue_check(engine, err);

@@ -132,11 +132,14 @@ static const char *lane_cause_locked(stall_look *look, lii_lane *lane)
     li_engine *engine = look->engine;
     li_function *function = lane->function;
     const lii_code *code = lii_code_locked(function, lane->qualifier);
+    const char *stranded = lii_stranded_cause_locked(lane);
     int is_shared = (engine->queue_ops.caps & LI_QUEUE_SHARED) != 0;
     int lacks_turn = is_overdue(look, atomic_load(&lane->armed_ns));
 
     if (function->locked.is_paused)
         return EXPLAINED;
+    if (stranded)
+        return stranded;
     if (lii_lane_is_parked_locked(lane, code) || atomic_load(&lane->is_unrunnable))
         return is_shared ? EXPLAINED : "this process has no handler for them; register it, or delete the function";
     if (!lii_lane_may_start_locked(lane))

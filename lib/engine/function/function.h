@@ -91,7 +91,7 @@ typedef struct lii_event_config {
     uint64_t modified_ms;
     char dead_letter[264];           /* of a tombstone alone */
     int32_t is_tombstone;            /* of what is gone; its waiting events end by it */
-    int32_t reserved;
+    int32_t is_undeployed;           /* of a tombstone: a template has dropped it, so its events wait */
 } lii_event_config;
 
 /* Provisioned concurrency of a version. */
@@ -183,7 +183,7 @@ struct li_function {
     int16_t is_registered;           /* engine.lock: by this run, and not removed since */
     int32_t has_own_binding;         /* engine.lock: from li_function_register, so other engines' rows do not change it */
     int16_t is_lost;                 /* engine.lock: its row is to be written again (settings/lost.c) */
-    int32_t is_undeployed;           /* engine.lock: see li_private_events_undeploy; until it is registered again */
+    int32_t is_undeploying;          /* engine.lock: see li_private_function_mark_undeploying */
     int32_t was_removed;             /* engine.lock: by a call; one that does not exist for another reason is not known yet */
     size_t name_len;
     _Atomic(struct lii_pacer *) pacer; /* of its consumer, or NULL */
@@ -298,6 +298,7 @@ const char *lii_qualifier_or_latest(const char *qualifier);
 
 /* ---- runnable.c: whether its executor can run it in this process. May block, so no lock may be held. */
 int lii_function_is_runnable(li_function *function, const char *qualifier);
+int lii_engine_asks_executors(const li_engine *engine);  /* events and records wait while can_run returns 0 */
 
 int lii_function_is_paused_locked(const li_function *function); /* in the store, or as a consumer of this process */
 

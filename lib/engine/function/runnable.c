@@ -1,5 +1,5 @@
 /* runnable.c - asks the executor of a function whether this process can run it. Engines that share a queue ask before
- * they take events or records, which another process may be able to run. So does a server that waits for missing code. */
+ * they take events or records, which another process may be able to run. So does every server. */
 #include "base/log.h"
 #include "base/private.h"
 #include "engine/base/state.h"
@@ -49,6 +49,9 @@ static int is_version_runnable_locked(li_function *function, uint64_t number)
     lii_closures_end(engine);
     if (is_news && engine->awaits_code)
         lii_log(engine->logger, LI_LOG_DEBUG, "%s: its events wait: %s", function->name, why.text);
+    else if (is_news && !(engine->queue_ops.caps & LI_QUEUE_SHARED))
+        lii_log(engine->logger, LI_LOG_WARN, "%s: its events and records wait, because the function cannot run: %s",
+                function->name, why.text);
     else if (is_news)
         lii_log(engine->logger, LI_LOG_WARN,
                 "%s: this server cannot run the function, so its events stay queued for a server that can: %s",
@@ -79,12 +82,16 @@ void li_private_engine_await_code(li_engine *engine)
     engine->awaits_code = 1;
 }
 
+int lii_engine_asks_executors(const li_engine *engine)
+{
+    return (engine->queue_ops.caps & LI_QUEUE_SHARED) || engine->imitates_lambda;
+}
+
 int lii_function_is_for_others(li_engine *engine, const char *name)
 {
     const li_slice none = { NULL, 0 };
     lii_target_ref target;
 
-    return ((engine->queue_ops.caps & LI_QUEUE_SHARED) || engine->awaits_code) &&
-           lii_function_find(engine, name, LI_Z, none, &target, NULL) == LI_OK &&
+    return lii_engine_asks_executors(engine) && lii_function_find(engine, name, LI_Z, none, &target, NULL) == LI_OK &&
            !lii_function_is_runnable(target.function, target.qualifier);
 }

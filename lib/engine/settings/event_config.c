@@ -43,7 +43,8 @@ int lii_tombstone_locked(li_function *function, const char *qualifier, lii_event
     set_nothing(out);
     if (config)
         *out = *config;
-    out->is_tombstone = config || code->dead_letter[0];  /* else there is nothing to remember */
+    out->is_undeployed = function->is_undeploying;
+    out->is_tombstone = config || code->dead_letter[0] || out->is_undeployed;  /* else there is nothing to remember */
     snprintf(out->qualifier, sizeof out->qualifier, "%s", stored);
     memcpy(out->dead_letter, code->dead_letter, sizeof out->dead_letter);
     return out->is_tombstone;

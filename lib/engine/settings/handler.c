@@ -87,7 +87,7 @@ void lii_wake_lanes_locked(li_function *function)
     lii_lane *lane;
 
     for (lane = function->locked.lanes; lane; lane = lane->next)
-        if (lane->is_recovered || lane->is_parked)
+        if (lane->is_recovered || lane->is_parked || atomic_load(&lane->is_unrunnable))
             lii_lane_arm_locked(lane, lii_now_ns(function->engine));
 }
 

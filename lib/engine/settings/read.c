@@ -124,6 +124,7 @@ void lii_row_config(const lii_settings_row *row, lii_event_config *config)
     text_of(row, "onFailure", config->on_failure, sizeof config->on_failure);
     text_of(row, "deadLetter", config->dead_letter, sizeof config->dead_letter);
     config->is_tombstone = row->is_removed;
+    config->is_undeployed = lii_row_integer(row, "undeployed", 0) != 0;
 }
 
 /* ---- local queues */

@@ -382,7 +382,6 @@ static lii_code *commit_locked(registration *g)
     lii_rebind_parked_locked(function, g->code, &g->retired);
     atomic_store(&function->exists, 1);
     function->was_removed = 0;
-    function->is_undeployed = 0;
     if (!g->code->is_parked)
         lii_note_running(engine, LII_HAS_HANDLERS);
     lii_wake_lanes_locked(function);

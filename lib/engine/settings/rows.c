@@ -145,6 +145,7 @@ static void add_config(lii_rows *r, const li_function *function, const char *qua
     if (config->is_tombstone) {
         lii_json_member_bool(&w, "removed", 1);
         lii_json_member_string(&w, "deadLetter", config->dead_letter, LI_Z);
+        lii_json_member_int(&w, "undeployed", config->is_undeployed);
     }
     lii_json_close(&w, '}');
 }
@@ -194,13 +195,15 @@ static li_status write_end_locked(li_function *function, void (*add)(lii_rows *r
     return status;
 }
 
-/* The life before left tombstones of its lanes; the new one has no configs. */
+/* A function that is created again has no configs, so the tombstones of its lanes go. Those that a template has left of its
+ * aliases and versions stay, because their events still wait. */
 static void add_tombstone_removals(lii_rows *r, const li_function *function)
 {
     const lii_lane *lane;
 
     for (lane = function->locked.lanes; lane; lane = lane->next)
-        add_removal(r, "event-config", function, lii_qualifier_or_latest(lane->qualifier));
+        if (!lane->tombstone.is_undeployed || strcmp(lii_qualifier_or_latest(lane->qualifier), "$LATEST") == 0)
+            add_removal(r, "event-config", function, lii_qualifier_or_latest(lane->qualifier));
 }
 
 li_status lii_settings_function_locked(li_function *function, const lii_function_row *row, li_error *err)

@@ -371,55 +371,40 @@ void process_close_code(runtimes *all, process_code *code)
 
 /* ---- whether this server can run it */
 
-/* A container image or a package without its executable would fail on every server, so this one takes the events and
- * lets them fail. */
-static int can_run_in_cluster(runtimes *all, const li_function_info *function, const char *json, size_t len,
-                              li_error *why)
+/* Returns why no process of the function could start, or NULL. text may hold the reason. */
+static const char *find_obstacle(runtimes *all, process_spec *of, process_code *code, li_error *err,
+                                 char text[PATH_TEXT])
+{
+    const char *reason = find_code(all, of, code, NULL, err);
+    const local_code *named = local_code_find(all, member_text(of->attributes, "CodeSha256"));
+    char **arguments = NULL;
+
+    if (reason)
+        return reason;
+    if (code->code && is_placeholder(of->folder))
+        return "Its code is a folder of a template that this server was not started with";
+    if (named && local_code_lacks_handler(all, named, of->attributes))
+        return "The file of its handler is missing";
+    if (!command_is_in_package(of->runtime) && command_make_arguments(of, &arguments, text, PATH_TEXT) != 0)
+        reason = text;
+    list_free(arguments);
+    return reason;
+}
+
+int32_t process_can_run(void *user, const li_function_info *function, const char *json, size_t len, li_error *why)
 {
     cJSON *attributes = cJSON_ParseWithLength(json, len);
     process_spec of = { .attributes = attributes, .address = "", .initialization = "", .info = *function };
     process_code code = { .code = NULL };
     li_error err = LI_ERROR_INIT;
+    runtimes *all = user;
     char text[PATH_TEXT];
-    char **arguments = NULL;
-    const char *reason = NULL;
+    const char *reason;
 
-    if (strcmp(member_text(attributes, "PackageType"), "Image") != 0)
-        reason = find_code(all, &of, &code, NULL, &err);
-    if (!reason && of.folder && code.code && is_placeholder(of.folder))
-        reason = "Its code is a folder of a template that this server was not started with";
-    else if (!reason && of.folder && !command_is_in_package(of.runtime) &&
-             command_make_arguments(&of, &arguments, text, sizeof text) != 0)
-        reason = text;
+    process_complete_version(all, function, attributes);
+    reason = find_obstacle(all, &of, &code, &err, text);
     snprintf(why->text, sizeof why->text, "%.*s", (int)sizeof why->text - 1, reason ? reason : "");
-    list_free(arguments);
     process_close_code(all, &code);
     cJSON_Delete(attributes);
     return reason == NULL;
-}
-
-static int has_all_code(runtimes *all, const li_function_info *function, const char *json, size_t len, li_error *why)
-{
-    cJSON *attributes = cJSON_ParseWithLength(json, len);
-    const local_code *named;
-    int is_missing;
-
-    process_complete_version(all, function, attributes);
-    named = await_local_code(all, member_text(attributes, "CodeSha256"));
-    is_missing = local_code_find_missing_layer(all, attributes) != NULL;
-    if (named && is_incomplete(all, named, attributes))
-        is_missing = 1;
-    if (is_missing)
-        snprintf(why->text, sizeof why->text, "its code or a layer is missing");
-    cJSON_Delete(attributes);
-    return !is_missing;
-}
-
-int32_t process_can_run(void *user, const li_function_info *function, const char *json, size_t len, li_error *why)
-{
-    runtimes *all = user;
-
-    if (all->context->options.keeps_going)
-        return has_all_code(all, function, json, len, why);
-    return can_run_in_cluster(all, function, json, len, why);
 }

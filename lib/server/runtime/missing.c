@@ -1,5 +1,5 @@
 /* missing.c - finds out whether a function of a template lacks a layer or its handler's file, without starting it. A
- * deployment lists such functions, and with --keep-going, code.c lets their events wait. */
+ * deployment lists such functions, and code.c lets their events wait. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -514,7 +514,7 @@ static void apply_all(lii_apply *a)
     if (a->is_first && !a->is_out_of_memory && a->n_errors == 0)
         lii_feeds_upgrade(a);
     if (a->n_errors == 0 && !a->stack->is_pending)
-        lii_apply_remove_unwanted(a, NULL);
+        lii_apply_remove_all_unwanted(a);
     lii_apply_each(a, "Output", note_output);
     lii_drift_end(a);
 }

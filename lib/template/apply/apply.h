@@ -230,6 +230,8 @@ int lii_apply_code(lii_apply *a, cJSON *entry, cJSON *input); /* function.c: a f
 /* local.c: a queue, topic, bus or stream */
 int lii_apply_source(lii_apply *a, cJSON *entry, const cJSON *input, int is_remote);
 int lii_apply_resource(lii_apply *a, cJSON *entry, const cJSON *input); /* resource.c: any other resource of Lambda */
+/* resource.c: whether a durable execution of the function has not ended. version may be NULL, for any. */
+int lii_apply_has_open_execution(li_engine *engine, const char *function, const char *version);
 /* local.c: lets a bucket be the destination in this input although S3 has no endpoint, and warns about it. */
 void lii_apply_destinations(lii_apply *a, const cJSON *input);
 /* local.c: whether the engine had a destination for this ARN, or for all ARNs of its service, when it was first
@@ -281,8 +283,10 @@ void lii_apply_restrict(lii_apply *a, cJSON *input);
 /* ---- routing.c, remove.c */
 void lii_apply_plan_trigger(lii_apply *a); /* lii_apply_plan for the current call, which also gets its ID */
 void lii_apply_routing(lii_apply *a);
-/* Delete the resources whose keys are not in a->wanted: those of this call, or all if call is NULL. */
+/* Delete the resources whose keys are not in a->wanted: those of this call, or all but functions and aliases if call
+ * is NULL. */
 void lii_apply_remove_unwanted(lii_apply *a, const char *call);
+void lii_apply_remove_all_unwanted(lii_apply *a);
 
 /* ---- upgrade.c: the forwarding functions that release 0.2 has left in a store */
 void lii_feeds_upgrade(lii_apply *a);

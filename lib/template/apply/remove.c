@@ -41,6 +41,62 @@ static int request_removal(lii_apply *a, const lii_apply_operation *op, const cJ
     return r.status == 404 ? 0 : result;
 }
 
+static int keep_for(lii_apply *a, const char *reason)
+{
+    return lii_apply_fail(a, LI_DETAIL_NONE, reason);
+}
+
+/* Deletes a function or an alias, so that its queued events wait. Deleting a function would stop its durable
+ * executions. */
+static int undeploy(lii_apply *a, const lii_apply_operation *op, const cJSON *input)
+{
+    const char *name = lii_member_text(input, "FunctionName");
+    li_engine *engine = a->stack->engine;
+    li_error err = LI_ERROR_INIT;
+    li_status status;
+    int result;
+
+    if (strcmp(op->name, "CreateFunction") == 0 && lii_apply_has_open_execution(engine, name, NULL))
+        return keep_for(a, "it has durable executions that have not ended. DeleteFunction would stop them");
+    status = li_private_function_mark_undeploying(engine, name, 1, &err);
+    if (status != LI_OK)
+        return judge_status(a, status, &err);
+    result = request_removal(a, op, input, "");
+    li_private_function_mark_undeploying(engine, name, 0, NULL);
+    return result;
+}
+
+typedef struct backlog {
+    int n_shards;
+    int n_finished;
+} backlog;
+
+static void count_shard(void *user, const li_partition_progress *progress)
+{
+    backlog *b = user;
+
+    b->n_shards++;
+    b->n_finished += progress->lag == 0;
+}
+
+/* Whether a mapping would take unfinished records with it when its function leaves the template: a new mapping at LATEST
+ * skips them. A mapping that has not read its stream yet may have some. */
+static int strands_records(li_engine *engine, const char *uuid, const cJSON *input)
+{
+    li_function_info info = { .size = sizeof info };
+    backlog b = { 0, 0 };
+
+    if (strcmp(lii_member_text(input, "StartingPosition"), "LATEST") != 0)
+        return 0;
+    if (!strstr(lii_member_text(input, "EventSourceArn"), "stream/"))
+        return 0;
+    if (li_function_describe(engine, lii_member_text(input, "FunctionName"), LI_Z, NULL, 0, &info, NULL) == LI_OK)
+        return 0;
+    if (li_mapping_progress(engine, uuid, LI_Z, count_shard, &b, NULL) == LI_E_NOT_FOUND)
+        return 0;
+    return b.n_shards == 0 || b.n_finished < b.n_shards;
+}
+
 /* A mapping that another entry has taken over stays. */
 static int remove_mapping(lii_apply *a, const lii_apply_operation *op, const cJSON *entry, const cJSON *input)
 {
@@ -50,6 +106,9 @@ static int remove_mapping(lii_apply *a, const lii_apply_operation *op, const cJS
         uuid = lii_apply_find_mapping(a, input);
     if (!uuid[0] || lii_json_map_get(a->mappings, uuid))
         return 0;
+    if (strands_records(a->stack->engine, uuid, input))
+        return keep_for(a,
+                        "its stream has records that wait for the function. DeleteEventSourceMapping would skip them");
     return request_removal(a, op, input, uuid);
 }
 
@@ -63,7 +122,7 @@ static int remove_resource(lii_apply *a, const lii_apply_operation *op, const cJ
     if (strcmp(op->name, "CreateEventSourceMapping") == 0)
         return remove_mapping(a, op, entry, input);
     if (strcmp(op->name, "CreateFunction") == 0 || strcmp(op->name, "CreateAlias") == 0)
-        li_private_events_undeploy(engine, lii_member_text(input, "FunctionName"));
+        return undeploy(a, op, input);
     if (op->remove)
         return request_removal(a, op, input, "");
     if (strcmp(op->name, "CreateQueue") == 0)
@@ -102,6 +161,11 @@ static void remove_entry(lii_apply *a, cJSON *entry)
     lii_json_map_remove(a->stack->entries, entry->string);
 }
 
+static int is_function_or_alias(const char *call)
+{
+    return strcmp(call, "CreateFunction") == 0 || strcmp(call, "CreateAlias") == 0;
+}
+
 /* The newest resource goes first, because it may depend on older ones. */
 void lii_apply_remove_unwanted(lii_apply *a, const char *call)
 {
@@ -110,13 +174,24 @@ void lii_apply_remove_unwanted(lii_apply *a, const char *call)
     cJSON *before;
 
     for (; entry && !a->is_out_of_memory; entry = before) {
+        const char *its_call;
+
         before = entry == all->child ? NULL : entry->prev;
         if (lii_json_map_get(a->wanted, entry->string) || lii_drift_is_mark(entry))
             continue;
-        if (call && strcmp(lii_member_text(entry, "Call"), call) != 0)
+        its_call = lii_member_text(entry, "Call");
+        if (call ? strcmp(its_call, call) != 0 : is_function_or_alias(its_call))
             continue;
         if (lii_drift_before_change(a) != 0)
             return;
         remove_entry(a, entry);
     }
+}
+
+/* Functions and aliases go first. Their waiting events then keep the destination and the maximum age that they had. */
+void lii_apply_remove_all_unwanted(lii_apply *a)
+{
+    lii_apply_remove_unwanted(a, "CreateFunction");
+    lii_apply_remove_unwanted(a, "CreateAlias");
+    lii_apply_remove_unwanted(a, NULL);
 }

@@ -23,7 +23,7 @@ static int can_stay(lii_apply *a, const cJSON *entry, const cJSON *input)
 /* ---- versions */
 
 typedef struct execution_search {
-    const char *version;
+    const char *version; /* NULL: any */
     int is_found;
 } execution_search;
 
@@ -31,25 +31,40 @@ static void note_open_execution(void *user, const li_durable_info *info)
 {
     execution_search *search = user;
 
-    if (info->end_ms == 0 && strcmp(info->version.ptr, search->version) == 0)
+    if (info->end_ms == 0 && (!search->version || strcmp(info->version.ptr, search->version) == 0))
         search->is_found = 1;
 }
 
-/* Deleting a version stops its durable executions. If they cannot be listed, there may be one. */
-static int has_open_execution(li_engine *engine, const char *function, const char *version)
+/* If the executions cannot be listed, there may be one. */
+int lii_apply_has_open_execution(li_engine *engine, const char *function, const char *version)
 {
     li_function_info info = { .size = sizeof info };
     execution_search search = { version, 0 };
 
-    if (li_function_describe(engine, function, LI_Z, version, LI_Z, &info, NULL) != LI_OK)
+    if (li_function_describe(engine, function, LI_Z, version, version ? LI_Z : 0, &info, NULL) != LI_OK)
         return 0;
     if (!(info.flags & LI_FUNCTION_DURABLE))
         return 0;
     return li_durable_each(engine, info.name, LI_Z, 0, note_open_execution, &search, NULL) != LI_OK || search.is_found;
 }
 
+static void note_event(void *is_found, const li_event_info *info)
+{
+    (void)info;
+    *(int *)is_found = 1;
+}
+
+/* Deleting a version would fail its events, and stop its durable executions. */
+static int has_work(li_engine *engine, const char *function, const char *version)
+{
+    int has_event = 0;
+
+    li_event_each(engine, function, LI_Z, version, LI_Z, 0, 1, note_event, &has_event, NULL);
+    return has_event || lii_apply_has_open_execution(engine, function, version);
+}
+
 /* Two versions are kept: the newest, and the previous one, on which invocations may still be running. An older one
- * stays if a durable execution, a trigger, a mapping or an alias uses it; the API checks the last. */
+ * stays if an event, a durable execution, a trigger, a mapping or an alias uses it; the API checks the last. */
 static void forget_version(lii_apply *a, cJSON *entry, const cJSON *input, const char *newest)
 {
     const char *function = lii_member_text(input, "FunctionName");
@@ -59,7 +74,7 @@ static void forget_version(lii_apply *a, cJSON *entry, const cJSON *input, const
     lii_apply_response r;
 
     lii_doc_add_string(which, "Qualifier", old);
-    if (is_old && !lii_apply_is_invoked(a, function, old) && !has_open_execution(a->stack->engine, function, old)) {
+    if (is_old && !lii_apply_is_invoked(a, function, old) && !has_work(a->stack->engine, function, old)) {
         lii_apply_request(a, "DELETE /2015-03-31/functions/{FunctionName}{?Qualifier}", which, "", &r);
         cJSON_Delete(r.body);
     }

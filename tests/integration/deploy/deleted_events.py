@@ -1,7 +1,8 @@
-"""The queued events of a deleted function, alias or version are logged and counted. Persistent storage keeps them as failed events."""
+"""Only a call of the API destroys accepted work. Events without a function that can run wait, until their maximum age."""
 import json
 import os
 import re
+import subprocess
 import tempfile
 
 from database import database
@@ -9,7 +10,18 @@ from harness import wait_until
 from serve import BUILD, serve, skip
 
 FUNCTIONS = "/2015-03-31/functions"
-FUNCTION = {"Type": "AWS::Serverless::Function", "Properties": {"Runtime": "python3.13", "Handler": "index.h", "InlineCode": "h = print"}}
+HOUR_MS = 3600 * 1000
+QUEUE = "arn:aws:sqs:us-east-1:000000000000:failed"
+
+
+def function(**properties):
+    code = {} if "CodeUri" in properties else {"InlineCode": "h = print"}
+    return {"Type": "AWS::Serverless::Function", "Properties": {"Runtime": "python3.13", "Handler": "index.h", "Timeout": 60, **code, **properties}}
+
+
+FUNCTION = function()
+# A single wasted attempt would end its event.
+NO_RETRY = function(EventInvokeConfig={"MaximumRetryAttempts": 0})
 
 
 def ask(host, method, path, body=None):
@@ -33,9 +45,34 @@ def wait_for_drops(host, name, n):
                lambda: sum(map(int, re.findall(rf"\b{name}: dropped (\d+) asynchronous", host.read_log()))) == n)
 
 
-def wait_for_kept(host, name, n):
-    wait_for_drops(host, name, n)
-    host.process.wait_for_log("was deleted; the failed events have a copy of each")
+def wait_for_total(host, metric, n):
+    wait_until(f"{metric} is {n}", lambda: total(host, metric) == n)
+
+
+def health(host):
+    return json.loads(ask(host, "GET", "/_lambdainvoke/health"))
+
+
+def wait_until_degraded(host, reason):
+    wait_until(f"the health check says: {reason}", lambda: reason in health(host).get("reason", ""))
+    assert health(host)["status"] == "degraded"
+
+
+def resume(host, name):
+    ask(host, "POST", f"/_lambdainvoke/functions/{name}/resume")
+
+
+def exists(host, name):
+    return host.call("GET", f"{FUNCTIONS}/{name}")[0] == 200
+
+
+def save(host, folder, resources, has, lacks=None):
+    write_template(folder, resources)
+    wait_until("the deployment", lambda: exists(host, has) and not (lacks and exists(host, lacks)))
+
+
+def start(folder, *more, clock="real"):
+    return serve("--template", folder + "/template.json", *more, clock=clock, handlers=False)
 
 
 def write_template(folder, resources):
@@ -48,27 +85,50 @@ def alias(name):
     return {"Type": "AWS::Lambda::Alias", "Properties": {"FunctionName": {"Ref": "Work"}, "Name": name, "FunctionVersion": "$LATEST"}}
 
 
-def removed_by_hot_reload(folder, *storage):
-    wait_for_end = wait_for_kept if storage else wait_for_drops
-    fate = "fail, and be kept with the failed events" if storage else "be dropped"
-    os.mkdir(folder)
-    resources = {"Stays": FUNCTION, "Work": FUNCTION, "Live": alias("live"), "Saved": alias("saved")}
+def removed_by_hot_reload_and_added_again(folder, *storage):
+    resources = {"Stays": FUNCTION, "Work": NO_RETRY, "Live": alias("live")}
     write_template(folder, resources)
-    with serve("--template", folder + "/template.json", *storage, clock="real", handlers=False) as host:
-        ask(host, "PUT", "/2019-09-25/functions/Work/event-invoke-config?Qualifier=saved", {
-            "MaximumRetryAttempts": 0, "DestinationConfig": {"OnFailure": {"Destination": "arn:aws:sqs:us-east-1:000000000000:failed"}}})
-        for name, n in ("Work", 40), ("Work:live", 3), ("Work:saved", 1):
-            queue_events(host, name, n)
-        del resources["Live"]
+    with start(folder, *storage) as host:
+        queue_events(host, "Work", 40)
+        queue_events(host, "Work:live", 3)
+        save(host, folder, {"Stays": FUNCTION, "Work": NO_RETRY}, has="Work", lacks="Work:live")
+        host.process.wait_for_log("Work:live: deleted with 3 queued events, which will wait")
+        wait_until_degraded(host, "the events of Work:live wait: it was removed from the template")
+        save(host, folder, {"Stays": FUNCTION, "Renamed": NO_RETRY}, has="Renamed", lacks="Work")
+        host.process.wait_for_log("Work: deleted with 40 queued events, which will wait")
+        assert host.invoke("Work", X_Amz_Invocation_Type="Event")[0] == 404
+        save(host, folder, {"Stays": FUNCTION, "Work": NO_RETRY}, has="Work", lacks="Renamed")
+        resume(host, "Work")
+        wait_for_total(host, "events_succeeded", 40)
+        wait_until_degraded(host, "the events of Work:live wait")
         write_template(folder, resources)
-        wait_for_end(host, "Work:live", 3)
-        assert total(host, "events_dropped") == 3
+        wait_for_total(host, "events_succeeded", 43)
+        wait_until("a healthy server", lambda: health(host)["status"] == "ok")
+        assert total(host, "events_dropped") == 0
+
+
+def removed_until_the_maximum_age(folder, *storage):
+    config = {"MaximumEventAgeInSeconds": 7200, "DestinationConfig": {"OnFailure": {"Type": "SQS", "Destination": QUEUE}}}
+    write_template(folder, {"Stays": FUNCTION, "Work": FUNCTION, "Saved": function(EventInvokeConfig=config)})
+    with start(folder, *storage, clock="virtual") as host:
+        queue_events(host, "Work", 5)
+        queue_events(host, "Saved", 2)
         write_template(folder, {"Stays": FUNCTION})
-        host.process.wait_for_log("Work:saved: deleted with 1 queued event, which will fail, and go to the on-failure destination")
-        host.process.wait_for_log("Work: deleted with 40 queued events, which will " + fate)
-        wait_for_end(host, "Work", 40)
-        wait_until("the delivery to the destination", lambda: total(host, "events_delivered") == 1)
-        assert total(host, "events_dropped") == 43
+        wait_until("the deployment", lambda: not exists(host, "Work") and not exists(host, "Saved"))
+        host.advance(2 * HOUR_MS - 1000)
+        assert host.messages("failed") == []
+        host.advance(2000)
+        wait_until("the destination's records", lambda: len(host.messages("failed")) == 2)
+        context = json.loads(host.messages("failed")[0]["Body"])["requestContext"]
+        assert (context["condition"], context["approximateInvokeCount"]) == ("EventAgeExceeded", 0), context
+        assert total(host, "events_dropped") == 0
+        host.advance(4 * HOUR_MS)
+        wait_for_total(host, "events_dropped", 5)
+        assert health(host)["status"] == "ok"
+    if storage:
+        listing = subprocess.run([BUILD + "/lambdainvoke", "failed", "list", storage[1] + "/lambdainvoke.db"],
+                                 capture_output=True, text=True, check=True).stdout
+        assert len(re.findall(r"\bWork\b", listing)) == 5, listing
 
 
 def deleted_through_the_api():
@@ -83,26 +143,69 @@ def deleted_through_the_api():
         assert total(host, "events_dropped") == 4
 
 
-def removed_from_the_template_between_two_runs(folder):
-    def start(*names):
-        write_template(folder, dict.fromkeys(names, FUNCTION))
-        return serve("--template", folder + "/template.json", "--data", folder + "/stack", clock="real", handlers=False)
+def started_with_another_template_or_none(folder):
+    data = "--data", folder + "/data"
+    write_template(folder, {"Stays": FUNCTION, "Work": NO_RETRY})
+    with start(folder, *data, clock="virtual") as host:
+        queue_events(host, "Work", 5)
+    with serve(*data, handlers=False) as host:
+        resume(host, "Work")
+        host.advance(HOUR_MS)
+        wait_until_degraded(host, "the events of Work wait: this server cannot run its code")
+    write_template(folder, {"Other": FUNCTION})
+    for _ in range(2):
+        with start(folder, *data, clock="virtual") as host:
+            host.advance(HOUR_MS)
+            wait_until_degraded(host, "the events of Work wait: it was removed from the template")
+    write_template(folder, {"Work": NO_RETRY})
+    with start(folder, *data, clock="virtual") as host:
+        host.advance(HOUR_MS)
+        wait_for_total(host, "events_succeeded", 5)
+        assert total(host, "events_dropped") == 0
 
-    with start("Stays", "Leaves") as host:
-        queue_events(host, "Leaves", 5)
-    with start("Stays") as host:
-        wait_for_kept(host, "Leaves", 5)
-        assert total(host, "events_dropped") == 5
+
+def code_is_missing_for_a_while(folder):
+    write_template(folder, {"Work": function(CodeUri="src", EventInvokeConfig={"MaximumRetryAttempts": 0})})
+    os.mkdir(folder + "/src")
+    with open(folder + "/src/index.py", "w") as file:
+        file.write("h = print\n")
+    with start(folder) as host:
+        for n, path in enumerate(("/src", "/src/index.py"), 1):
+            os.rename(folder + path, folder + "/away")
+            wait_until("a failing invocation", lambda: host.invoke("Work")[1].get("x-amz-function-error") or host.invoke("Work")[0] != 200)
+            assert host.invoke("Work", X_Amz_Invocation_Type="Event")[0] == 202
+            wait_until_degraded(host, "the events of Work wait: this server cannot run its code")
+            os.rename(folder + "/away", folder + path)
+            wait_for_total(host, "events_succeeded", n)
+        assert total(host, "events_dropped") == 0
+
+
+def stream_records_wait_for_a_removed_function(folder):
+    source = {"Type": "Kinesis", "Properties": {"Stream": {"Fn::GetAtt": ["Clicks", "Arn"]}, "StartingPosition": "LATEST"}}
+    resources = {"Clicks": {"Type": "AWS::Kinesis::Stream", "Properties": {"Name": "clicks", "ShardCount": 1}}, "Stays": FUNCTION}
+    write_template(folder, resources | {"Work": function(Events={"Click": source})})
+    with start(folder, "--data", folder + "/data") as host:
+        ask(host, "POST", "/_lambdainvoke/streams/clicks/records?key=a", "first")
+        host.process.wait_for_log("Zmlyc3Q=")
+        ask(host, "POST", "/_lambdainvoke/functions/Work/pause")
+        ask(host, "POST", "/_lambdainvoke/streams/clicks/records?key=a", "second")
+        save(host, folder, resources, has="Stays", lacks="Work")
+        save(host, folder, resources | {"Work": function(Events={"Click": source})}, has="Work")
+        resume(host, "Work")
+        host.process.wait_for_log("c2Vjb25k")
 
 
 if __name__ == "__main__":
     deleted_through_the_api()
-    with tempfile.TemporaryDirectory() as top:
-        removed_by_hot_reload(top + "/memory")
-        removed_by_hot_reload(top + "/sqlite", "--data", top + "/data")
-        removed_from_the_template_between_two_runs(top)
+    for case in removed_by_hot_reload_and_added_again, removed_until_the_maximum_age:
+        with tempfile.TemporaryDirectory() as top:
+            case(top)
+            case(top, "--data", top + "/data")
+    for case in started_with_another_template_or_none, code_is_missing_for_a_while, stream_records_wait_for_a_removed_function:
+        with tempfile.TemporaryDirectory() as top:
+            case(top)
     if not os.path.exists(os.path.join(BUILD, "liblambdainvoke-postgres.so")):
         skip("the rest has passed, but liblambdainvoke-postgres is not built (libpq is missing)")
     with database("-c", "fsync=off") as postgres, tempfile.TemporaryDirectory() as top:
-        removed_by_hot_reload(top + "/cluster", "--queue", postgres.uri("?ttl=20000"))
-    print("the events of deleted functions, aliases and versions are logged and counted")
+        removed_by_hot_reload_and_added_again(top, "--queue", postgres.uri("?ttl=20000"))
+    print("events wait for a function that a template has dropped, or that cannot run")

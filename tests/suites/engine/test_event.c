@@ -479,19 +479,51 @@ START_TEST(test_rel_10_events_of_a_removed_alias_end_by_the_rules_that_it_had)
 }
 END_TEST
 
-START_TEST(test_a_template_drops_the_events_of_a_removed_function_even_if_they_wait_for_a_retry)
+static void undeploy(const char *name)
 {
+    ck_assert_int_eq(li_private_function_mark_undeploying(w.engine, name, 1, NULL), LI_OK);
+    ck_assert_int_eq(li_function_remove(w.engine, name, LI_Z, NULL), LI_OK);
+    ck_assert_int_eq(li_private_function_mark_undeploying(w.engine, name, 0, NULL), LI_OK);
+}
+
+START_TEST(test_the_events_of_a_function_that_a_template_has_dropped_wait_and_use_no_retry)
+{
+    li_error err = LI_ERROR_INIT;
     li_id id;
 
-    li_private_events_undeploy(w.engine, "scripted");
-    w.script.fail_times = -1;
+    w.script.fail_times = 2;
     id = send_event(&w, "scripted", "{}");
     advance_s(&w, 1);
-    ck_assert_int_eq(li_function_remove(w.engine, "scripted", LI_Z, NULL), LI_OK);
+    undeploy("scripted");
+    ck_assert_int_eq(li_engine_check_backends(w.engine, &err), LI_E_IO);
+    check_contains(err.text, "the events of scripted wait: it was removed from the template");
+    advance_s(&w, 3600);
     ck_assert_int_eq(outcome_of(&id).state, LI_EVENT_WAITING);
-    advance_s(&w, 1);
-    ck_assert_int_eq(outcome_of(&id).state, LI_EVENT_DROPPED);
-    ck_assert_int_eq(outcome_of(&id).drop_reason, LI_DROP_FUNCTION_DELETED);
+    add_function(w.engine, "scripted", scripted, &w.script);
+    ck_assert_int_eq(li_engine_check_backends(w.engine, NULL), LI_OK);
+    advance_s(&w, 180);
+    ck_assert_int_eq(outcome_of(&id).state, LI_EVENT_SUCCEEDED);
+    ck_assert_int_eq(w.script.runs, 3);
+}
+END_TEST
+
+START_TEST(test_each_event_of_a_function_that_a_template_has_dropped_ends_at_its_own_maximum_age)
+{
+    li_id first, second;
+
+    ck_assert_int_eq(li_function_pause(w.engine, "scripted", LI_Z, NULL), LI_OK);
+    first = send_event(&w, "scripted", "{}");
+    advance_s(&w, 100);
+    second = send_event(&w, "scripted", "{}");
+    undeploy("scripted");
+    advance_s(&w, 6 * 3600 - 101);
+    ck_assert_int_eq(outcome_of(&first).state, LI_EVENT_WAITING);
+    advance_s(&w, 2);
+    ck_assert_int_eq(outcome_of(&first).drop_reason, LI_DROP_EVENT_AGE);
+    ck_assert_int_eq(outcome_of(&second).state, LI_EVENT_WAITING);
+    advance_s(&w, 100);
+    ck_assert_int_eq(outcome_of(&second).drop_reason, LI_DROP_EVENT_AGE);
+    ck_assert_int_eq(li_engine_check_backends(w.engine, NULL), LI_OK);
 }
 END_TEST
 
@@ -1124,7 +1156,8 @@ Suite *suite_event(void)
     tcase_add_loop_test(ends, test_inv_226_a_removed_function_ends_as_exhausted_with_404, 0, 2);
     tcase_add_loop_test(ends, test_rel_10_events_of_a_removed_alias_end_by_the_rules_that_it_had, 0, 4);
     tcase_add_test(ends, test_rel_10_events_of_a_removed_function_without_destination_are_dropped_with_a_reason);
-    tcase_add_test(ends, test_a_template_drops_the_events_of_a_removed_function_even_if_they_wait_for_a_retry);
+    tcase_add_test(ends, test_the_events_of_a_function_that_a_template_has_dropped_wait_and_use_no_retry);
+    tcase_add_test(ends, test_each_event_of_a_function_that_a_template_has_dropped_ends_at_its_own_maximum_age);
     tcase_add_test(ends, test_a_function_that_a_client_creates_again_gets_its_events);
     suite_add_tcase(suite, ends);
     tcase_add_checked_fixture(records, set_up, tear_down);
