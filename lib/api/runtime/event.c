@@ -9,7 +9,8 @@ static const char *const names[LII_EVENT_HEADERS] = { "Content-Type",
                                                       "Lambda-Runtime-Invoked-Function-Arn",
                                                       "Lambda-Runtime-Trace-Id",
                                                       "Lambda-Runtime-Client-Context",
-                                                      "Lambda-Runtime-Aws-Tenant-Id" };
+                                                      "Lambda-Runtime-Aws-Tenant-Id",
+                                                      "Lambda-Runtime-Invocation-Id" };
 
 /* A value of each name, in their order, "" where there is none. */
 static void add(lii_buf *texts, const char *value, size_t len)
@@ -30,8 +31,9 @@ static void add_context(lii_buf *texts, const char *json, size_t len)
             texts->data[i] = ' ';
 }
 
-void lii_event_write(li_runtime_request *request, li_invocation *inv)
+void lii_event_write(li_runtime_request *request, const li_runtime *runtime)
 {
+    li_invocation *inv = runtime->invocation;
     lii_buf *texts = &request->texts;
     const char *payload, *context;
     char tenant[LI_DURABLE_TENANT_SIZE];
@@ -51,6 +53,7 @@ void lii_event_write(li_runtime_request *request, li_invocation *inv)
         add_context(texts, li_invocation_get_tenant(inv), LI_Z);
     else
         add_context(texts, tenant, LI_Z);
+    add(texts, runtime->invocation_id, LI_Z);
     payload = li_invocation_get_payload(inv, &len);
     lii_buf_clear(&request->body);
     lii_buf_add(&request->body, payload, len);

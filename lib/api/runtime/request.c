@@ -56,12 +56,22 @@ static void refuse_cut(li_runtime_request *request)
     lii_ask_refuse(request, 400, "TruncatedHTTPRequest", "HTTP request detected as truncated");
 }
 
-/* With the lock: an answer begins, if one is due. It keeps its invocation from now on. */
-static void begin_answer_locked(li_runtime_request *request, li_slice id, int is_stream)
+static void refuse_late(li_runtime_request *request)
+{
+    lii_ask_refuse(request, 410, "InvokeTimeout", "Invoke timeout");
+}
+
+/* Begins a response or an error, if it is for the attempt that the runtime is running. The request then retains the
+ * invocation. */
+static void begin_answer_locked(li_runtime_request *request, li_slice id, li_slice invocation_id, int is_stream)
 {
     li_runtime *runtime = request->runtime;
     int is_response = request->what == LII_ASKS_RESPONSE;
 
+    if (lii_runtime_is_other_attempt_locked(runtime, invocation_id)) {
+        refuse_late(request);
+        return;
+    }
     if (id.len == 0 || !lii_slice_is(id, runtime->id)) {
         lii_ask_refuse(request, 400, "InvalidRequestID", "Invalid request ID");
         return;
@@ -128,6 +138,7 @@ static void read_head(li_runtime_request *request, const li_api_request *head)
     li_slice id = { NULL, 0 };
     li_slice mode = lii_ask_header(head->headers, head->n_headers, "Lambda-Runtime-Function-Response-Mode");
     li_slice type = lii_ask_header(head->headers, head->n_headers, "Content-Type");
+    li_slice invocation_id = lii_ask_header(head->headers, head->n_headers, "Lambda-Runtime-Invocation-Id");
     li_slice path = lii_measured(head->target);
     li_slice host = lii_ask_header(head->headers, head->n_headers, "Host");
     const char *query = memchr(path.ptr, '?', path.len);
@@ -157,10 +168,11 @@ static void read_head(li_runtime_request *request, const li_api_request *head)
     request->limit = (size_t)limit;
     if (request->what == LII_ASKS_INIT_ERROR)
         return;
+    request->has_invocation_id = invocation_id.len > 0;
     pthread_mutex_lock(&request->runtime->runtimes->lock);
-    request->is_dropped = request->runtime->shared && !lii_host_route_locked(request, id);
+    request->is_dropped = request->runtime->shared && !lii_host_route_locked(request, id, invocation_id);
     if (!request->is_dropped)
-        begin_answer_locked(request, id, is_streamed(head, mode, type));
+        begin_answer_locked(request, id, invocation_id, is_streamed(head, mode, type));
     pthread_mutex_unlock(&request->runtime->runtimes->lock);
     if (!request->invocation || request->what != LII_ASKS_RESPONSE)
         return;
@@ -254,8 +266,8 @@ static void release_body(void *user, char *data)
     lii_free(&lii_malloc_allocator, data);
 }
 
-/* What its program has printed belongs to the log of what ends here. Then it is ours to settle; NULL: somebody else
- * did. error_type is for telemetry, and is NULL after a success. */
+/* Adds the process's output to the log, and takes the invocation for the caller to settle. Returns NULL, with the
+ * reply set, if the invocation has ended. error_type is for telemetry, and is NULL after a success. */
 static li_invocation *take(li_runtime_request *request, const char *error_type)
 {
     li_runtime *runtime = request->runtime;
@@ -273,11 +285,15 @@ static li_invocation *take(li_runtime_request *request, const char *error_type)
     }
     is_late = !inv && host->shared && lii_host_take_late_locked(host);
     pthread_mutex_unlock(&runtime->runtimes->lock);
-    if (is_late) /* an error would end the process, and the other invocations with it */
+    if (inv)
+        return inv;
+    if (request->has_invocation_id)
+        refuse_late(request);
+    else if (is_late) /* an older client may exit after an error, and end the other invocations */
         accept(request);
-    else if (!inv)
+    else
         lii_ask_refuse(request, 400, "InvalidRequestID", "Invalid request ID");
-    return inv;
+    return NULL;
 }
 
 static const char *error_type_of(const li_runtime_request *request)
@@ -436,7 +452,7 @@ static int end_next(li_runtime_request *request)
 
     pthread_mutex_lock(&runtime->runtimes->lock);
     if (runtime->state == LII_RUNTIME_RUNNING && runtime->invocation) {
-        lii_event_write(request, runtime->invocation); /* the same event again */
+        lii_event_write(request, runtime); /* the same event again */
     } else if (!runtime->function && (runtime->state == LII_RUNTIME_INIT_ERROR || runtime->answer)) {
         refuse_state(request, "Ready");
     } else if (runtime->is_over) {

@@ -104,6 +104,22 @@ static void flush_log_locked(li_runtime *runtime)
 
 /* ---- its event */
 
+/* An attached runtime may outlive the server and its counter, so the deadline is a part of the invocation ID. */
+static void set_ids_locked(li_runtime *runtime)
+{
+    unsigned long long deadline_ms = li_invocation_get_deadline_ms(runtime->invocation);
+
+    runtime->runtimes->n_events++;
+    snprintf(runtime->id, sizeof runtime->id, "%s", li_invocation_get_request_id(runtime->invocation));
+    snprintf(runtime->invocation_id, sizeof runtime->invocation_id, "%08x-0000-4000-8000-%012llx",
+             (unsigned)runtime->runtimes->n_events, deadline_ms & 0xffffffffffff);
+}
+
+int lii_runtime_is_other_attempt_locked(const li_runtime *runtime, li_slice invocation_id)
+{
+    return invocation_id.len > 0 && !lii_slice_is(invocation_id, runtime->invocation_id);
+}
+
 li_runtime_request *lii_runtime_match_locked(li_runtime *runtime)
 {
     const li_runtimes_options *o = &runtime->runtimes->options;
@@ -121,14 +137,14 @@ li_runtime_request *lii_runtime_match_locked(li_runtime *runtime)
         return NULL; /* too late: the engine is about to retire this runtime */
     runtime->is_deferred = 0;
     runtime->parked = NULL;
-    snprintf(runtime->id, sizeof runtime->id, "%s", li_invocation_get_request_id(runtime->invocation));
+    set_ids_locked(runtime);
     if (runtime->log.len > 0) {
         li_invocation_log(runtime->invocation, runtime->log.data, runtime->log.len);
         forget_log_locked(runtime);
     }
     if (runtime->function) /* somebody may look at it step by step */
         li_invocation_extend(runtime->invocation, HOUR_MS);
-    lii_event_write(request, runtime->invocation);
+    lii_event_write(request, runtime);
     runtime->state = LII_RUNTIME_RUNNING;
     if (lii_has_extensions(runtime))
         lii_extensions_invoke_locked(runtime, runtime->invocation);

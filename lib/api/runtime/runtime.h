@@ -52,6 +52,7 @@ struct li_runtimes {
     char account[16];         /* the engine's, which an attached runtime may outlive */
     pthread_mutex_t lock;     /* of what follows, and of all runtimes */
     uint32_t n_registrations; /* of extensions, for their identifiers */
+    uint32_t n_events;        /* that were sent to runtimes, for their invocation IDs */
     li_runtime *attached;
     li_runtime *hosts;           /* of Managed Instances, oldest first */
     li_runtime_request *waiting; /* for the readers of streamed answers */
@@ -90,12 +91,13 @@ struct li_runtime {
     lii_extensions *extensions; /* NULL: the server has set none, and none has registered */
     /* of a guest: the runtime that has its process; retained. It is set before any other thread sees it */
     li_runtime *host;
-    lii_shared_process *shared;       /* of a host, likewise */
-    li_runtime *next;                 /* in the list of attached ones, of hosts, or of a host's guests */
-    char *function;                   /* of an attached one; NULL: it is an environment */
-    char id[LI_ID_TEXT_SIZE];         /* of the event that it has, or had last; "": of none */
-    char name[75];                    /* of the function of an environment */
-    li_private_log_stream log_stream; /* set before its process starts */
+    lii_shared_process *shared;          /* of a host, likewise */
+    li_runtime *next;                    /* in the list of attached ones, of hosts, or of a host's guests */
+    char *function;                      /* of an attached one; NULL: it is an environment */
+    char id[LI_ID_TEXT_SIZE];            /* of the event that it has, or had last; "": of none */
+    char invocation_id[LI_ID_TEXT_SIZE]; /* of the same event; unlike id, it differs between attempts (INV-412) */
+    char name[75];                       /* of the function of an environment */
+    li_private_log_stream log_stream;    /* set before its process starts */
 };
 
 /* What is asked. */
@@ -122,7 +124,8 @@ struct li_runtime_request {
     uint8_t is_dropped;        /* nobody wants the rest of the body */
     uint8_t is_too_large;
     uint8_t extension_route; /* for LII_ASKS_EXTENSION: a row of the table in extension_request.c */
-    uint8_t reserved[4];
+    uint8_t has_invocation_id;
+    uint8_t reserved[3];
     size_t limit;  /* of the body, in bytes */
     lii_buf body;  /* what came; then what is answered */
     lii_buf texts; /* the error type of the head; then values of the answer's headers */
@@ -144,6 +147,8 @@ void lii_runtime_over(li_runtime *runtime, int32_t reason);
 void lii_runtime_drain(li_runtime *runtime);
 /* The same if it is initializing, so that the output of the initialization precedes the START line. */
 void lii_runtime_drain_init(li_runtime *runtime);
+/* Whether the Lambda-Runtime-Invocation-Id of a response is that of another attempt. An empty one is not checked. */
+int lii_runtime_is_other_attempt_locked(const li_runtime *runtime, li_slice invocation_id);
 /* Take the invocation out of its hands, for who settles it. NULL: it has none. */
 li_invocation *lii_runtime_take_locked(li_runtime *runtime);
 /* Tell the engine that the program has ended, if it has not been told yet. Opens the lock. */
@@ -178,8 +183,8 @@ li_runtime_request *lii_host_park_locked(li_runtime *host, li_runtime_request *r
 li_runtime_request *lii_host_match_locked(li_runtime *host); /* lii_runtime_match_locked for any of its guests */
 void lii_host_ready_locked(li_runtime *host);                /* its initialization has succeeded */
 /* Direct a response to the guest that has this invocation. Returns 0 if it belongs to an invocation that has timed
- * out. */
-int lii_host_route_locked(li_runtime_request *request, li_slice id);
+ * out. invocation_id is empty if the runtime has sent none. */
+int lii_host_route_locked(li_runtime_request *request, li_slice id, li_slice invocation_id);
 int lii_host_take_late_locked(li_runtime *host);     /* 1: a response for an invocation that has timed out was due */
 li_runtime *lii_host_take_founder(li_runtime *host); /* NULL: the initialization has ended */
 void lii_host_fail_guests(li_runtime *host, li_slice document); /* all except the founder: the process has failed */
@@ -202,10 +207,10 @@ void lii_ask_ready(void *runtimes, li_invocation *invocation);
 
 /* ---- event.c */
 
-enum { LII_EVENT_HEADERS = 7 };
+enum { LII_EVENT_HEADERS = 8 };
 
-/* Make the answer of `next`: the event and its headers (INV-401). */
-void lii_event_write(li_runtime_request *request, li_invocation *invocation);
+/* Write the response to `next`: the event of the runtime's invocation, and its headers (INV-401). */
+void lii_event_write(li_runtime_request *request, const li_runtime *runtime);
 /* The headers of that answer. Returns how many. */
 uint32_t lii_event_headers(const li_runtime_request *request, li_api_header headers[LII_EVENT_HEADERS]);
 

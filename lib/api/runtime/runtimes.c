@@ -234,6 +234,7 @@ static void cancel(void *self, li_invocation *inv, void *environment)
             lii_guest_timed_out_locked(worker);
         taken = lii_runtime_take_locked(worker);
         worker->id[0] = '\0';
+        worker->invocation_id[0] = '\0';
         lii_platform_runtime_done_locked(worker, "timeout", NULL, 0);
     }
     pthread_mutex_unlock(&runtimes->lock);

@@ -3,7 +3,7 @@
  * The engine still has one execution environment for each concurrent invocation. Here that is a guest: a runtime
  * without a process. Up to PerExecutionEnvironmentMaxConcurrency guests share a host, which is the runtime that the
  * server sees. The host queues the `next` requests of its process, and passes each to a guest that has an invocation. A
- * response goes to the guest with its request ID, and takes the usual way from there.
+ * response goes to the guest with its request ID and invocation ID, and takes the usual way from there.
  *
  * The first guest is the founder, whose initialization starts the process. Guests that join meanwhile wait for the
  * result. The process is stopped when the last guest is retired. An invocation that times out keeps running in the
@@ -308,19 +308,23 @@ li_runtime_request *lii_host_match_locked(li_runtime *host)
     return unpark_locked(p);
 }
 
-static li_runtime *find_guest_locked(const li_runtime *host, li_slice id)
+static li_runtime *find_guest_locked(const li_runtime *host, li_slice id, li_slice invocation_id)
 {
-    li_runtime *guest = host->shared->guests;
+    li_runtime *guest;
 
-    while (guest && !(is_running(guest) && lii_slice_is(id, guest->id)))
-        guest = guest->next;
-    return guest;
+    for (guest = host->shared->guests; guest; guest = guest->next) {
+        int has_request = is_running(guest) && lii_slice_is(id, guest->id);
+
+        if (has_request && !lii_runtime_is_other_attempt_locked(guest, invocation_id))
+            return guest;
+    }
+    return NULL;
 }
 
-int lii_host_route_locked(li_runtime_request *request, li_slice id)
+int lii_host_route_locked(li_runtime_request *request, li_slice id, li_slice invocation_id)
 {
     li_runtime *host = request->runtime;
-    li_runtime *guest = find_guest_locked(host, id);
+    li_runtime *guest = find_guest_locked(host, id, invocation_id);
 
     if (!guest)
         return host->shared->n_late == 0;
@@ -343,7 +347,7 @@ li_runtime *lii_host_find_writer_locked(const li_runtime *host, li_slice line)
         const char *at = line.ptr + i;
 
         if (at[8] == '-' && at[13] == '-' && at[18] == '-' && at[23] == '-')
-            guest = find_guest_locked(host, lii_piece(at, ID_LEN));
+            guest = find_guest_locked(host, lii_piece(at, ID_LEN), LII_S(""));
     }
     if (guest)
         return guest;

@@ -624,6 +624,64 @@ START_TEST(test_inv_412_inv_409_a_reply_after_the_deadline_is_for_no_request)
 }
 END_TEST
 
+/* The line with which a runtime echoes the invocation ID of an event. */
+static void copy_echo(const reply *event, char line[100])
+{
+    const char *at = strstr(event->headers, "Lambda-Runtime-Invocation-Id: ");
+
+    ck_assert_ptr_nonnull(at);
+    snprintf(line, 100, "%.*s", (int)strcspn(at, "\n") + 1, at);
+}
+
+static void post(const char *what, const char *headers, const char *more)
+{
+    char target[128], all[200];
+
+    snprintf(target, sizeof target, "/2018-06-01/runtime/invocation/%s/%s", event_id, what);
+    snprintf(all, sizeof all, "%s%s", headers, more);
+    ask_with(asked.runtime, "POST", target, all, "1", &got);
+    idle();
+}
+
+START_TEST(test_inv_412_a_late_response_does_not_end_the_retry)
+{
+    static const char *const kinds[][2] = { { "response", "" },
+                                            { "error", "" },
+                                            { "response", "Lambda-Runtime-Function-Response-Mode: streaming\n" } };
+    li_function_spec spec = LI_FUNCTION_SPEC_INIT;
+    char first[100], second[100];
+    size_t i;
+
+    spec.name = li_z("shared");
+    spec.binding = li_z("proc:");
+    spec.flags = LI_FUNCTION_MANAGED;
+    spec.attributes = li_z("{\"CapacityProviderConfig\":{\"LambdaManagedInstancesCapacityProviderConfig\":"
+                           "{\"PerExecutionEnvironmentMaxConcurrency\":4}}}");
+    ck_assert_int_eq(li_function_create(w.engine, &spec, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_invoke_event(w.engine, "shared", LI_Z, "{}", LI_Z, NULL, NULL, NULL), LI_OK);
+    idle();
+    next(&parked);
+    idle();
+    snprintf(event_id, sizeof event_id, "%s", id_of(&parked));
+    copy_echo(&parked, first);
+    next(&parked);
+    while (parked.n == 0)
+        advance_s(&w, 1);
+    ck_assert_str_eq(id_of(&parked), event_id);
+    copy_echo(&parked, second);
+    ck_assert_str_ne(first, second);
+    for (i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        post(kinds[i][0], first, kinds[i][1]);
+        ck_assert_int_eq(got.status, 410);
+        check_contains(got.body, "InvokeTimeout");
+        ck_assert_uint_eq(li_engine_pending(w.engine, NULL, NULL), 1);
+    }
+    post("response", second, "");
+    ck_assert_int_eq(got.status, 202);
+    ck_assert_uint_eq(li_engine_pending(w.engine, NULL, NULL), 0);
+}
+END_TEST
+
 START_TEST(test_inv_330_a_program_that_never_asks_for_work_is_ended_at_the_limit)
 {
     invoke("{}");
@@ -805,6 +863,7 @@ Suite *suite_runtime(void)
         test_the_timeout_starts_when_the_process_asks_for_the_invocation,
         test_a_new_process_that_exits_before_it_gets_its_first_invocation_is_not_started_for_ever,
         test_inv_412_inv_409_a_reply_after_the_deadline_is_for_no_request,
+        test_inv_412_a_late_response_does_not_end_the_retry,
         test_inv_330_a_program_that_never_asks_for_work_is_ended_at_the_limit,
         test_a_start_that_fails_tells_the_caller_why,
         test_a_log_has_all_that_was_printed_before_the_answer,

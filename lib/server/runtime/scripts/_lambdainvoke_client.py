@@ -352,6 +352,8 @@ def serve(name: str) -> None:
             outcome, (header, body) = "response", call(handler, body)
         except Exception as error:
             outcome, (header, body) = "error", report(error, request_id)
+        if invocation_id := current.get("lambda-runtime-invocation-id"):    # tells a late result from that of a retry
+            header += f"\r\nLambda-Runtime-Invocation-Id: {invocation_id}"
         api.post(f"invocation/{request_id}/{outcome}", header, body)
 
 

@@ -7,7 +7,6 @@
 const net = require('node:net')
 
 const NEXT = 'GET /2018-06-01/runtime/invocation/next HTTP/1.1\r\nHost: localhost\r\n\r\n'
-const postHead = (path, headers) => `POST /2018-06-01/runtime/${path} HTTP/1.1\r\nHost: localhost\r\n${headers}\r\n\r\n`
 
 // One response, while it arrives.
 class Response {
@@ -82,6 +81,7 @@ class Connection {
   #address = process.env.AWS_LAMBDA_RUNTIME_API.split(':')
   #socket = null
   #pending = null // the request that waits for its response
+  #echo = '' // the header with the ID of the current attempt, by which the server tells a late result from that of a retry
 
   // The socket keeps the process alive only while a response is due, because the event loop must be able to run empty during an invocation.
   get socket () {
@@ -126,15 +126,22 @@ class Connection {
     return new Promise(resolve => { this.#pending = { response: new Response(), resolve, again } })
   }
 
-  next () {
-    return this.send(NEXT, NEXT)
+  async next () {
+    const event = await this.send(NEXT, NEXT)
+    const id = event.headers['lambda-runtime-invocation-id']
+    this.#echo = id ? `Lambda-Runtime-Invocation-Id: ${id}\r\n` : ''
+    return event
+  }
+
+  postHead (path, headers) {
+    return `POST /2018-06-01/runtime/${path} HTTP/1.1\r\nHost: localhost\r\n${this.#echo}${headers}\r\n\r\n`
   }
 
   // If the server refuses a result, it has told the caller.
   post (path, header, body) {
-    const request = postHead(path, `${header}\r\nContent-Length: ${Buffer.byteLength(body)}`) + body
+    const request = this.postHead(path, `${header}\r\nContent-Length: ${Buffer.byteLength(body)}`) + body
     return this.send(request, request)
   }
 }
 
-module.exports = { Connection, postHead }
+module.exports = { Connection }

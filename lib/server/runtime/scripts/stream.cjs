@@ -2,7 +2,6 @@
 // Response streaming for the built-in Node.js client: the stream that a handler writes to, and what the global `awslambda` has for it.
 
 const { Writable } = require('node:stream')
-const { postHead } = require('./connection.cjs')
 const { IS_LENIENT } = require('./notice.cjs')
 
 const STREAMS = Symbol.for('aws.lambda.runtime.handler.streaming')
@@ -37,7 +36,7 @@ class ResponseStream extends Writable {
     if (this.#hasBegun) return
     this.#hasBegun = true
     this.#connection.disconnect() // a proxy may be closing the connection, and a stream cannot be sent again
-    this.#connection.socket.write(postHead(this.#path, `Content-Type: ${this.#type}\r\nLambda-Runtime-Function-Response-Mode: streaming\r\n` +
+    this.#connection.socket.write(this.#connection.postHead(this.#path, `Content-Type: ${this.#type}\r\nLambda-Runtime-Function-Response-Mode: streaming\r\n` +
       'Transfer-Encoding: chunked\r\nTrailer: Lambda-Runtime-Function-Error-Type, Lambda-Runtime-Function-Error-Body'))
     this._onBeforeFirstWrite?.(chunk => this.#send(Buffer.from(chunk))) // libraries that copy HttpResponseStream.from rely on this name
   }
