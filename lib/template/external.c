@@ -14,6 +14,7 @@ static void make_bucket(li_template *t, lii_resource *r, const char *name)
     input = lii_call_add(t, r, r->at, "CreateBucket");
     lii_tree_put_text(&t->tree, input, "Bucket", name);
     lii_copy(t, input, NULL, r->properties, "VersioningConfiguration");
+    lii_copy(t, input, NULL, r->properties, "CorsConfiguration");
 }
 
 /* A number or a boolean in YAML is a string in these APIs. */

@@ -106,7 +106,9 @@ int lii_property_is_needed(li_template *t, const char *section, const char *name
 
     if (lii_is_state_machine(section)) /* the template runs without them */
         return 0;
-    if (!row) /* an unknown property of a known section */
+    if (strcmp(section, "AWS::S3::Bucket") == 0 && strcmp(name, "CorsConfiguration") == 0)
+        return 0; /* an origin that is unknown here allows no page */
+    if (!row)     /* an unknown property of a known section */
         return rows != NULL;
     return row->class == LII_APPLIED || (row->class == LII_EMULATED && t->options.flags & LI_TEMPLATE_OTHER_SERVICES);
 }

@@ -140,9 +140,9 @@ const lii_property_row lii_property_rows[] = {
 
     /* ---- storage, which an emulator provides */
     { "AWS::S3::Bucket", LII_APPLIED, "BucketName NotificationConfiguration", NULL },
-    { "AWS::S3::Bucket", LII_EMULATED, "VersioningConfiguration", NULL },
+    { "AWS::S3::Bucket", LII_EMULATED, "CorsConfiguration VersioningConfiguration", NULL },
     { "AWS::S3::Bucket", LII_IRRELEVANT,
-      "AbacStatus AccelerateConfiguration AccessControl AnalyticsConfigurations BucketEncryption BucketNamePrefix BucketNamespace CorsConfiguration "
+      "AbacStatus AccelerateConfiguration AccessControl AnalyticsConfigurations BucketEncryption BucketNamePrefix BucketNamespace "
       "IntelligentTieringConfigurations InventoryConfigurations LifecycleConfiguration LoggingConfiguration MetadataConfiguration "
       "MetadataTableConfiguration MetricsConfigurations ObjectLockConfiguration ObjectLockEnabled OwnershipControls PublicAccessBlockConfiguration "
       "Tags WebsiteConfiguration", NULL },

@@ -1,8 +1,10 @@
-"""Runs ministack so that another site's web page reaches only S3 and the sign-in pages of Cognito.
+"""Runs ministack so that another site's web page reaches only the sign-in pages of Cognito, and the buckets whose CORS
+rules allow it (ministack_buckets.py).
 
-ministack responds to every origin, and several of its services run the code that they are sent. emulator.py starts
-this file with ministack's Python. It uses private functions of the version in cache.py, because only ministack's own
-router knows which service a request reaches. It also installs the other additions to ministack:
+ministack responds to every origin, and several of its services run the code that they are sent. emulator.py and
+lib/packaging/container/compose.yaml start this file with ministack's Python. It uses private functions of the version
+in cache.py, because only ministack's own router knows which service a request reaches. It also installs the other
+additions to ministack:
 
     ministack_data.py     saves the state for --data, and ministack_streams.py the records of DynamoDB streams
     ministack_tables.py   makes an existing table match its template
@@ -18,8 +20,8 @@ import os
 import re
 from typing import Any
 
-from . import ministack_data, ministack_history, ministack_missing, ministack_tables, ministack_tasks
-from .ministack_common import is_from_server, load_service, ministack, read_object
+from . import ministack_buckets, ministack_data, ministack_history, ministack_missing, ministack_tables, ministack_tasks
+from .ministack_common import Response, is_from_server, load_service, ministack, read_object
 
 LOCAL_HOST = r"(?:127(?:\.\d{1,3}){3}|\[::1\]|(?:[\w.-]+\.)?localhost)(?::(?P<port>\d+))?"
 VIA_SERVER = "1.1 lambdainvoke"  # LI_AWS_RELAY_VIA
@@ -29,6 +31,7 @@ REASON = (
 )
 
 usual_app = ministack.app
+usual_preflight = ministack._handle_options_request
 usual_route = ministack._handle_post_body_shortcuts
 usual_dispatch = ministack._dispatch_service_request
 storage = ministack_data.Storage() if ministack.PERSIST_STATE else None
@@ -37,20 +40,21 @@ storage = ministack_data.Storage() if ministack.PERSIST_STATE else None
 def is_trusted(headers: dict[str, str]) -> bool:
     """Whether a request comes from a program, or from a page of another server on this machine."""
     is_host_checked = headers.get("via") == VIA_SERVER  # browsers let no page set Via
-    if not is_host_checked and not re.fullmatch(LOCAL_HOST, headers.get("host", "").lower()):
+    host = headers.get("host", "").lower()
+    if not is_host_checked and not re.fullmatch(LOCAL_HOST, host):
         return False  # a site may have rebound its name to 127.0.0.1
     if "origin" not in headers:
         return "sec-fetch-site" not in headers
     page = re.fullmatch(f"https?://{LOCAL_HOST}", headers["origin"])
-    return page is not None and page["port"] != os.environ["GATEWAY_PORT"]  # any site can upload a page to S3
+    return page is not None and page["port"] != os.environ["GATEWAY_PORT"]  # a bucket may have another site's page
 
 
-def refuse() -> tuple[int, dict[str, str], bytes]:
+def refuse() -> Response:
     error = {"__type": "AccessDeniedException", "message": REASON}
     return 403, {"Content-Type": "application/json"}, json.dumps(error).encode()
 
 
-def take_tasks(request: dict[str, Any]) -> tuple[int, dict[str, str], bytes]:
+def take_tasks(request: dict[str, Any]) -> Response:
     ministack_tasks.send_to_server(request["Service"], request["Url"])
     return 200, {"Content-Type": "application/json"}, b'{"SendsTasks": true}'
 
@@ -67,6 +71,35 @@ async def dispatch(method: str, path: str, headers: dict[str, str], body: bytes,
     return response
 
 
+def answer_preflight(method: str, path: str, headers: dict[str, str], *more: object) -> object:
+    """ministack calls this first for every request, and goes on only if it returns None."""
+    if method == "OPTIONS" and not is_trusted(headers):
+        bucket, key = ministack_buckets.find_target(path, headers)
+        if bucket:
+            return ministack_buckets.answer_preflight(bucket, key, headers)
+    return usual_preflight(method, path, headers, *more)
+
+
+async def serve_s3_only(method: str, path: str, headers: dict[str, str], body: bytes, query: object, request_id: str) -> Response:
+    """Serves an untrusted client. If the host name has a bucket, the path must not choose another one, whose rules were
+    not checked."""
+    request = method, path, headers, body, query
+    host = headers.get("host", "")
+    is_virtual_host = ministack._s3_cors_target(host, path, path_style=False) is not None
+    if not is_virtual_host and ministack.detect_service(method, path, headers, ministack._routing_params(*request)) != "s3":
+        return refuse()
+    if refusal := ministack_buckets.find_refusal(method, path, headers, query):
+        return refusal
+    response = await ministack._handle_s3_vhost_request(host, path, method, headers, body, query)
+    if response:
+        response = ministack._with_data_plane_headers(response, request_id, include_s3_id=True)
+    elif is_virtual_host:
+        return refuse()
+    else:
+        response = await usual_dispatch(*request, request_id)
+    return ministack_buckets.with_cors_headers(response, method, path, headers)
+
+
 async def route(method: str, path: str, headers: dict[str, str], body: bytes, query: object, request_id: str) -> object:
     """ministack calls this before any service, and goes on only if it returns None."""
     request = method, path, headers, body, query
@@ -76,11 +109,7 @@ async def route(method: str, path: str, headers: dict[str, str], body: bytes, qu
         return await usual_route(*request, request_id)
     if response := await ministack._handle_cognito_body_request(*request):
         return ministack._with_data_plane_headers(response, request_id)
-    if response := await ministack._handle_s3_vhost_request(headers.get("host", ""), path, method, headers, body, query):
-        return ministack._with_data_plane_headers(response, request_id, include_s3_id=True)
-    if ministack.detect_service(method, path, headers, ministack._routing_params(*request)) == "s3":
-        return await usual_dispatch(*request, request_id)
-    return refuse()
+    return await serve_s3_only(*request, request_id)
 
 
 async def app(scope: dict[str, Any], receive: Any, send: Any) -> None:
@@ -100,6 +129,7 @@ async def app(scope: dict[str, Any], receive: Any, send: Any) -> None:
 
 if __name__ == "__main__":
     ministack.app = app
+    ministack._handle_options_request = answer_preflight
     ministack._handle_post_body_shortcuts = route
     ministack._dispatch_service_request = dispatch
     load_service("ses")._identity_verified = lambda *_, **__: True  # no mail is delivered

@@ -14,6 +14,8 @@ from .terminal import format_variables
 
 MAX_MESSAGES = 1000
 
+Response = tuple[int, dict[str, str], Any]  # the status, the headers and the body
+
 # The launcher shows stdout to the user, and stderr only after a failure. Only `say` may write to the former.
 _terminal = os.dup(1)
 os.dup2(2, 1)

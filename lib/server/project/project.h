@@ -192,6 +192,10 @@ li_status services_call(project *proj, const char *service, const char *operatio
                         const li_writer *output, li_error *err);
 li_status services_put_to_s3(const server_options *o, const char *path, const char *xml, li_error *err);
 
+/* ---- bucket_cors.c */
+/* input has Bucket and CorsConfiguration, as in the template. Without rules, the bucket's are deleted. */
+li_status bucket_cors_apply(const server_options *o, const char *input, li_error *err);
+
 /* ---- ssm_values.c */
 const char *ssm_values_find(void *proj, const char *name); /* as li_private_project_input.find_parameter */
 

@@ -32,8 +32,11 @@ static li_status send_call(project *proj, const char *service, const char *opera
 {
     const server_options *o = &proj->context->options;
     lii_service_call call;
-    li_status status = lii_service_call_encode(o->region, service, operation, input, &call, err);
+    li_status status;
 
+    if (strcmp(operation, "PutBucketCors") == 0 && endpoints_is_emulator(o, endpoints_find(o, service)))
+        return bucket_cors_apply(o, input, err);
+    status = lii_service_call_encode(o->region, service, operation, input, &call, err);
     if (status != LI_OK)
         return status;
     if (call.target[0])

@@ -108,15 +108,27 @@ static li_status create_table(lii_apply *a, cJSON *entry, const cJSON *input)
     return status;
 }
 
+/* CORS rules that a client has put are left alone, unless the template has or had some. An endpoint need not take them. */
+static li_status put_bucket_cors(lii_apply *a, const cJSON *entry, const cJSON *input)
+{
+    li_status status;
+
+    if (!lii_member(input, "CorsConfiguration") && !lii_member(lii_member(entry, "Input"), "CorsConfiguration"))
+        return LI_OK;
+    status = call_and_delete(a, "s3", "PutBucketCors", cJSON_Duplicate(input, 1));
+    return status == LI_E_NOTSUP ? LI_OK : status;
+}
+
 static li_status create_bucket(lii_apply *a, cJSON *entry, const cJSON *input)
 {
     li_status status =
         call_and_delete(a, "s3", "CreateBucket", lii_doc_object_with("Bucket", lii_member_text(input, "Bucket")));
 
-    (void)entry;
     if ((status == LI_OK || status == LI_E_CONFLICT) &&
         strcmp(lii_member_text(lii_member(input, "VersioningConfiguration"), "Status"), "Enabled") == 0)
         status = call_and_delete(a, "s3", "PutBucketVersioning", cJSON_Duplicate(input, 1));
+    if (status == LI_OK || status == LI_E_CONFLICT)
+        status = put_bucket_cors(a, entry, input);
     return status;
 }
 

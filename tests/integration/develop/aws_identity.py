@@ -162,7 +162,8 @@ def check_through_server():
 
 
 def the_emulator_has_no_secrets_and_refuses_other_sites():
-    bucket = {"Type": "AWS::S3::Bucket", "Properties": {"BucketName": "files"}}
+    rule = {"AllowedOrigins": ["*"], "AllowedMethods": ["GET", "PUT", "POST"]}
+    bucket = {"Type": "AWS::S3::Bucket", "Properties": {"BucketName": "files", "CorsConfiguration": {"CorsRules": [rule]}}}
     folder = with_identity({"template.json": template(Files=bucket, Mail=function(MAIL_AND_PRESIGN))})
     folder.env |= {"SMTP_HOST": "127.0.0.1:2525", "USE_SSL": "1", "OTHER_SECRET": KEY, "MINISTACK_EDITION": "ours"}
     with socket.create_server(("127.0.0.1", 2525)) as mail_server, folder.start("--names", "lambda") as dev:
