@@ -24,6 +24,7 @@ from . import ministack_buckets, ministack_data, ministack_history, ministack_mi
 from .ministack_common import Response, is_from_server, load_service, ministack, read_object
 
 LOCAL_HOST = r"(?:127(?:\.\d{1,3}){3}|\[::1\]|(?:[\w.-]+\.)?localhost)(?::(?P<port>\d+))?"
+OTHER_NAMES = os.environ.get("LAMBDAINVOKE_EMULATOR_NAMES", "").lower().split()  # for clients in other containers
 VIA_SERVER = "1.1 lambdainvoke"  # LI_AWS_RELAY_VIA
 REASON = (
     "lambdainvoke dev lets other sites' web pages use only S3 in its emulator. Use localhost or 127.0.0.1 for both the "
@@ -41,7 +42,7 @@ def is_trusted(headers: dict[str, str]) -> bool:
     """Whether a request comes from a program, or from a page of another server on this machine."""
     is_host_checked = headers.get("via") == VIA_SERVER  # browsers let no page set Via
     host = headers.get("host", "").lower()
-    if not is_host_checked and not re.fullmatch(LOCAL_HOST, host):
+    if not is_host_checked and not re.fullmatch(LOCAL_HOST, host) and host.partition(":")[0] not in OTHER_NAMES:
         return False  # a site may have rebound its name to 127.0.0.1
     if "origin" not in headers:
         return "sec-fetch-site" not in headers

@@ -4,7 +4,18 @@
 # your machine. A presigned S3 URL therefore works in your browser.
 services:
   ministack:
-    image: ministackorg/ministack
+    # The image has ministack==1.5.33, and the guard of `lambdainvoke dev`, which keeps other sites' web pages away from it.
+    image: lambdainvoke
+    pull_policy: never
+    entrypoint: [tini, -s, --, /usr/local/ministack/bin/python, -m, lambdainvoke_dev.guarded_ministack]
+    working_dir: /
+    environment:
+      PYTHONPATH: /usr/local/bin/lambdainvoke-dev
+      BIND_HOST: 0.0.0.0
+      GATEWAY_PORT: "4566"
+      IOT_MTLS_ENABLED: "0" # this server and the next have their own ports, which the guard does not cover
+      SFTP_ENABLED: "0"
+      LAMBDAINVOKE_EMULATOR_NAMES: ministack # the host names that other containers use, separated by spaces
     # Keep 127.0.0.1 in each line. Without it, anyone on your network can run code in these containers and change your project.
     ports:
       - 127.0.0.1:9001:9001 # the Lambda API, function URLs and the web console

@@ -153,10 +153,30 @@ def run_image(enter: list[str], p: Project, name: str, *options: str) -> Iterato
         assert server.wait(TIMEOUT_S) == 0, server.log_tail()
 
 
-def start_ministack(enter: list[str], folder: str) -> ServerProcess:
-    """As in its container, it finds no Docker engine."""
-    variables = {**os.environ, "DOCKER_HOST": f"unix://{folder}/none", "TMPDIR": folder, "S3_DATA_DIR": f"{folder}/s3"}
-    return ServerProcess([*enter, str(VENV / "ministack/bin/ministack")], cwd=folder, env=variables, name="ministack")
+@contextlib.contextmanager
+def run_ministack(enter: list[str], image: str | None = None) -> Iterator[ServerProcess]:
+    """Runs the command of compose.yaml. Without an image, this build's files replace the image's, and tini is left out."""
+    service = SERVICES["ministack"]
+    assert service["image"] == SERVICES["lambda"]["image"] and "command" not in service
+    with tempfile.TemporaryDirectory() as folder:
+        variables = {"PATH": os.environ["PATH"], "DOCKER_HOST": f"unix://{folder}/none"}  # as in a container, there is no Docker engine
+        if image:
+            settings = [f"--env={name}={value}" for name, value in service["environment"].items()]
+            command = ["buildah", "run", "--isolation", "chroot", *settings, "--workingdir", service["working_dir"], image, "--", *service["entrypoint"]]
+            variables = {**os.environ, **variables}
+        else:
+            python, *words = service["entrypoint"][service["entrypoint"].index("--") + 1:]
+            command = [python.replace("/usr/local", str(VENV)), *words]
+            variables |= {name: value.replace("/usr/local/bin", os.path.abspath(BUILD)) for name, value in service["environment"].items()}
+            variables |= {"TMPDIR": folder, "S3_DATA_DIR": f"{folder}/s3", "STATE_DIR": f"{folder}/state"}
+        with ServerProcess([*enter, *command], cwd=folder, env=variables, name="ministack") as ministack:
+            probe = [*enter, *service["healthcheck"]["test"][1:]]
+            ministack.wait_until_ready(lambda: subprocess.run(probe, capture_output=True, check=False).returncode == 0)
+            entry_point = find_entry_point(ministack.pid) or ministack.pid
+            try:
+                yield ministack
+            finally:
+                os.kill(entry_point, signal.SIGTERM)
 
 
 # ---- what the user does
@@ -247,6 +267,14 @@ def check_emulator(host: Host) -> None:
     host.process.wait_for_log("Read \\| uploaded meow")
 
 
+def check_emulator_guard(emulator: Host) -> None:
+    page = {"Origin": "https://other.example"}
+    for client, status in ({}, 200), ({"Host": "ministack:4566"}, 200), (page, 403), ({"Host": "rebound.example:4566"}, 403):
+        assert emulator.call("GET", "/2015-03-31/functions/", headers=client)[0] == status, client
+    assert emulator.call("PUT", "/guarded")[0] == 200
+    assert emulator.call("PUT", "/guarded/a", "text", page)[0] == 403
+
+
 def check_daily_loop(p: Project, server: ServerProcess) -> None:
     host = Host(9001, server)
     server.wait_for_log("Hot reload is on")
@@ -265,6 +293,18 @@ def test_build(enter: list[str]) -> None:
     with start_entry_point(enter, p, "--set=limits.init_ms=60000", *options, *DEBUG) as server:
         check_daily_loop(p, server)
         server.stop_and_check()
+
+
+def test_compose(enter: list[str]) -> None:
+    p = make_project(has_emulator=True)
+    with run_ministack(enter) as ministack:
+        emulator = Host(4566, ministack)
+        check_emulator_guard(emulator)
+        with start_entry_point(enter, p, *SERVICES["lambda"]["command"], "--set=limits.init_ms=60000") as server:
+            server.wait_for_log("Hot reload is on")
+            assert emulator.call("PUT", "/uploads/cat.txt", "meow", {"Origin": "http://localhost:5173"})[0] == 200
+            server.wait_for_log("Read \\| (uploaded meow|.*boto3)")
+            server.stop_and_check()
 
 
 def test_dev(enter: list[str]) -> None:
@@ -322,9 +362,8 @@ def test_image(enter: list[str], name: str) -> None:
         with run_image(enter, p, name, *words) as server:
             check_urls(server)
     p = make_project(has_emulator=True)
-    with tempfile.TemporaryDirectory() as folder, start_ministack(enter, folder) as ministack:
-        probe = [*enter, *SERVICES["ministack"]["healthcheck"]["test"][1:]]
-        ministack.wait_until_ready(lambda: subprocess.run(probe, capture_output=True, check=False).returncode == 0)
+    with run_ministack(enter, name) as ministack:
+        check_emulator_guard(Host(4566, ministack))
         with run_image(enter, p, name, *SERVICES["lambda"]["command"], "--set=limits.init_ms=60000", *DEBUG) as server:
             check_daily_loop(p, server)
             check_emulator(Host(9001, server))
@@ -338,6 +377,7 @@ def main() -> None:
             test_image(enter, sys.argv[1])
             return
         test_build(enter)
+        test_compose(enter)
         test_dev(enter)
         test_nothing_is_reachable_without_the_option(enter)
         test_a_server_on_a_network_does_not_give_away_its_folders(enter)
