@@ -97,6 +97,23 @@ static const char *find_template(void)
     return *name;
 }
 
+/* The check of the Host header stops only browsers, because any other client can send "Host: localhost". */
+static void print_open_ports(const server_options *o)
+{
+    printf("With --container, port %u and the ports of the APIs are open on all of the container's addresses.\n", o->port);
+    if (!o->is_signed)
+        printf("Any client that reaches them can invoke the functions, and read their code and environment variables.\n");
+    if (o->admin)
+        printf("The web console and the admin routes are open too (--admin).\n");
+    if (o->allow_code && !o->is_signed)
+        printf("Any client can upload and run its own code (--allow-code).\n");
+    if (o->n_debugged > 0)
+        printf("The ports of --debug are open too, and let any client run its own code.\n");
+    if (o->n_attached > 0)
+        printf("The ports of --attach are open too, and give a function's events to any client.\n");
+    printf("Publish the container's ports on 127.0.0.1 only, with the same numbers, as in -p 127.0.0.1:%u:%u.\n", o->port, o->port);
+}
+
 static void print_banner(const server_options *o)
 {
     int i;
@@ -113,7 +130,7 @@ static void print_banner(const server_options *o)
     printf(o->is_signed ? "\nRequests must be signed with a key from --credentials.\n"
                         : "\nAny AWS credentials are accepted, so do not expose this server to a network.\n");
     if (o->is_container)
-        printf("Publish the container's ports on 127.0.0.1 only, with the same numbers, as in -p 127.0.0.1:%u:%u.\n", o->port, o->port);
+        print_open_ports(o);
     if (!o->template && find_template())
         printf("This folder has %s, which is not running. To run it: lambdainvoked --template %s\n", find_template(), find_template());
     fflush(stdout);

@@ -278,6 +278,8 @@ def check_emulator_guard(emulator: Host) -> None:
 def check_daily_loop(p: Project, server: ServerProcess) -> None:
     host = Host(9001, server)
     server.wait_for_log("Hot reload is on")
+    for notice in "port 9001 and the ports of the APIs are open", "environment variables", r"\(--admin\)", "ports of --debug", "ports of --attach":
+        server.wait_for_log(notice)
     check_urls(server)
     check_guards(host)
     check_many_connections()
@@ -316,6 +318,7 @@ def test_dev(enter: list[str]) -> None:
         variables = {"XDG_CACHE_HOME": str(cache), "DOCKER_HOST": f"unix://{folder}/none", "TMPDIR": folder}
         with start_entry_point(enter, p, "dev", ".", "--set=limits.init_ms=60000", **variables) as server:
             server.wait_for_log("--container --no-mounts --poll 500")
+            server.wait_for_log("read their code and environment variables")
             server.wait_for_log("Hot reload is on")
             host = Host(9001, server)
             check_urls(server)
