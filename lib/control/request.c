@@ -7,6 +7,7 @@
  *     outbox                    function? limit? cursor?        rows, cursor
  *     find                      function, unique_key            id
  *     run-all                   function, state                 function, jobs
+ *     run-batch                 function, ids                   jobs
  *     run-records                                               records
  *     records                   destination, limit? cursor?     now_ms, records, cursor
  *     discard-records           destination, ids                results, each with id and perhaps error
@@ -491,6 +492,18 @@ static li_status control_run_all(control_request *r)
     return status;
 }
 
+static li_status control_run_batch(control_request *r)
+{
+    uint64_t n = 0;
+    li_status status;
+
+    if (r->n_ids == 0)
+        return lii_error(&r->err, LI_E_VALIDATION, LI_DETAIL_NONE, "ids", "run-batch needs ids");
+    status = lii_hasten_jobs(r->engine, r->function, r->ids, r->n_ids, &n, &r->err);
+    lii_json_member_u64(&r->out, "jobs", n);
+    return status;
+}
+
 static li_status control_find(control_request *r)
 {
     li_status status = li_job_find(r->engine, r->function, r->unique_key, LI_Z, &r->id, &r->err);
@@ -747,6 +760,7 @@ static li_status run_control_request(control_request *r)
         { "outbox", control_outbox, 0 },
         { "find", control_find, 0 },
         { "run-all", control_run_all, WRITES },
+        { "run-batch", control_run_batch, WRITES },
         { "run-records", control_run_records, WRITES },
         { "records", control_records, NEEDS_DESTINATION },
         { "discard-records", control_discard_records, NEEDS_DESTINATION | WRITES },

@@ -1,4 +1,4 @@
-/* hasten.c - li_jobs_run_all_now, and the same for the records of undelivered.c.
+/* hasten.c - li_jobs_run_all_now, and the same for chosen jobs and for the records of undelivered.c.
  *
  * The IDs are collected before any event is moved. Otherwise a job that fails again at once would be met again, and
  * could use up all its attempts during one call. */
@@ -56,7 +56,8 @@ static li_status hasten_batch(lane_move *h, const li_id *ids, size_t n_ids)
             status = LI_OK;
     }
     for (size_t i = 0; i < n; i++) {
-        ends[i].header.due_ms = h->now_ms;
+        if (ends[i].header.due_ms > h->now_ms)
+            ends[i].header.due_ms = h->now_ms;
         if (h->lane)
             lii_dated_pin(&ends[i].header);
         if (lii_lease_settle(h->engine, &ends[i]) == LI_OK)
@@ -67,10 +68,8 @@ static li_status hasten_batch(lane_move *h, const li_id *ids, size_t n_ids)
     return status;
 }
 
-static li_status hasten_collected(lane_move *h)
+static li_status hasten_ids(lane_move *h, const li_id *ids, size_t n)
 {
-    const li_id *ids = (const li_id *)(void *)h->ids.data;
-    size_t n = h->ids.len / sizeof *ids;
     li_status status = LI_OK;
 
     for (size_t at = 0; at < n && status == LI_OK; at += HASTEN_BATCH)
@@ -78,7 +77,22 @@ static li_status hasten_collected(lane_move *h)
     return status;
 }
 
-li_status lii_hasten_lane(li_engine *engine, lii_lane *lane, uint32_t number, int32_t state, uint64_t *n, li_error *err)
+static li_status hasten_choice(lane_move *h, const lii_hasten_choice *choice)
+{
+    li_status status;
+
+    if (choice->ids)
+        return hasten_ids(h, choice->ids, choice->n_ids);
+    lii_buf_init(&h->ids, &h->engine->allocator);
+    status = collect_later_events(h, choice->state);
+    if (status == LI_OK)
+        status = hasten_ids(h, (const li_id *)(void *)h->ids.data, h->ids.len / sizeof(li_id));
+    lii_buf_fini(&h->ids);
+    return status;
+}
+
+li_status lii_hasten_lane(li_engine *engine, lii_lane *lane, uint32_t number, const lii_hasten_choice *choice,
+                          uint64_t *n, li_error *err)
 {
     lane_move h = { .engine = engine, .lane = lane, .number = number, .now_ms = lii_engine_steady_ms(engine) };
     li_status committed;
@@ -87,11 +101,7 @@ li_status lii_hasten_lane(li_engine *engine, lii_lane *lane, uint32_t number, in
     if (!engine->queue_ops.list || !engine->queue_ops.take_id)
         return lii_error(err, LI_E_NOTSUP, LI_DETAIL_BACKEND_METHOD, "list",
                          "the queue backend cannot run all jobs now, because it lacks the method list or take_id");
-    lii_buf_init(&h.ids, &engine->allocator);
-    status = collect_later_events(&h, state);
-    if (status == LI_OK)
-        status = hasten_collected(&h);
-    lii_buf_fini(&h.ids);
+    status = hasten_choice(&h, choice);
     *n += h.n_moved;
     committed = lii_queue_commit(engine, err);
     pthread_mutex_lock(&engine->lock);
@@ -103,12 +113,32 @@ li_status lii_hasten_lane(li_engine *engine, lii_lane *lane, uint32_t number, in
     return committed;
 }
 
-li_status li_jobs_run_all_now(li_engine *engine, const char *name, int32_t state, uint64_t *n, li_error *err)
+static li_status hasten_function(li_engine *engine, const char *name, const lii_hasten_choice *choice, uint64_t *n,
+                                 li_error *err)
 {
+    li_status status = lii_jobs_check_call(engine, name, err);
     li_function *function;
     lii_lane *lane = NULL;
+
+    if (status == LI_OK)
+        status = lii_lanes_open(engine, name, err);
+    if (status != LI_OK)
+        return status;
+    function = lii_jobs_function(engine, name);
+    while (status == LI_OK && function && (lane = lii_lane_next(function, lane)) != NULL)
+        status = lii_hasten_lane(engine, lane, lane->number, choice, n, err);
+    return status;
+}
+
+li_status lii_hasten_jobs(li_engine *engine, const char *name, const li_id *ids, size_t n_ids, uint64_t *n,
+                          li_error *err)
+{
+    return hasten_function(engine, name, &(lii_hasten_choice){ .ids = ids, .n_ids = n_ids }, n, err);
+}
+
+li_status li_jobs_run_all_now(li_engine *engine, const char *name, int32_t state, uint64_t *n, li_error *err)
+{
     uint64_t unwanted;
-    li_status status;
 
     if (!n)
         n = &unwanted;
@@ -118,13 +148,5 @@ li_status li_jobs_run_all_now(li_engine *engine, const char *name, int32_t state
     if (state != LI_JOB_RETRYING && state != LI_JOB_SCHEDULED)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "state",
                          "state must be LI_JOB_RETRYING or LI_JOB_SCHEDULED, but is %d", (int)state);
-    status = lii_jobs_check_call(engine, name, err);
-    if (status == LI_OK)
-        status = lii_lanes_open(engine, name, err);
-    if (status != LI_OK)
-        return status;
-    function = lii_jobs_function(engine, name);
-    while (status == LI_OK && function && (lane = lii_lane_next(function, lane)) != NULL)
-        status = lii_hasten_lane(engine, lane, lane->number, state, n, err);
-    return status;
+    return hasten_function(engine, name, &(lii_hasten_choice){ .state = state }, n, err);
 }

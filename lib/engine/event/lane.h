@@ -184,8 +184,14 @@ li_function *lii_jobs_function(li_engine *engine, const char *name);
 
 /* ---- hasten.c */
 
-/* Makes the events of a lane that are in a state (LI_JOB_*) due now, and adds their number to *n. lane is NULL for records. */
-li_status lii_hasten_lane(li_engine *engine, lii_lane *lane, uint32_t number, int32_t state, uint64_t *n, li_error *err);
+typedef struct lii_hasten_choice {
+    const li_id *ids; /* NULL: all events in the state */
+    size_t n_ids;
+    int32_t state; /* LI_JOB_* */
+} lii_hasten_choice;
+/* Makes the chosen events of a lane due now, and adds their number to *n. lane is NULL for records. */
+li_status lii_hasten_lane(li_engine *engine, lii_lane *lane, uint32_t number, const lii_hasten_choice *choice,
+                          uint64_t *n, li_error *err);
 
 /* ---- parked.c */
 

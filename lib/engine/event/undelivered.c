@@ -696,7 +696,7 @@ li_status lii_undelivered_run_now(li_engine *engine, uint64_t *n, li_error *err)
     li_status status = list_record_lanes(engine, &numbers, &n_lanes, err);
 
     for (size_t i = 0; i < n_lanes && status == LI_OK; i++)
-        status = lii_hasten_lane(engine, NULL, numbers[i], LI_JOB_SCHEDULED, n, err);
+        status = lii_hasten_lane(engine, NULL, numbers[i], &(lii_hasten_choice){ .state = LI_JOB_SCHEDULED }, n, err);
     lii_free(&engine->allocator, numbers);
     return status;
 }

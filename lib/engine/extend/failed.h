@@ -44,6 +44,9 @@ typedef struct lii_waiting_records {
 typedef void (*lii_waiting_records_visitor)(void *user, const lii_waiting_records *records); /* it must not call the engine */
 li_status lii_undelivered_count(li_engine *engine, lii_waiting_records_visitor each, void *user, li_error *err);
 li_status lii_undelivered_run_now(li_engine *engine, uint64_t *n, li_error *err); /* adds to *n */
+/* Makes these jobs of a function due now, and adds their number to *n. It skips those that run or have ended. */
+li_status lii_hasten_jobs(li_engine *engine, const char *name, const li_id *ids, size_t n_ids, uint64_t *n,
+                          li_error *err);
 typedef struct lii_waiting_record {
     li_id id;
     li_id request_id;            /* of the invocation that the record describes */

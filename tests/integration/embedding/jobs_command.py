@@ -539,6 +539,7 @@ class Socket(QueueCase):
             self.assertIn("error", json.loads(self.exchange(garbage + b"\n")), garbage)
         for ids in [], [1], [""], UNKNOWN_ID, [UNKNOWN_ID] * 101:
             self.assertIn(b"ids must be", self.exchange(json.dumps({"op": "retry-batch", "ids": ids}).encode() + b"\n"))
+        self.assertIn(b"needs ids", self.exchange(b'{"op": "run-batch", "function": "mail"}\n'))
         for newer in b'{"op":"purge"}\n', b'{"op":"count","tag":"a"}\n':
             self.assertIn(b"upgrade it", self.exchange(newer))
         older = json.dumps({"op": "queue-batch", "ids": [UNKNOWN_ID]}).encode() + b"\n"
