@@ -37,8 +37,9 @@ typedef struct jobs_request {
 
 void jobs_client_init(jobs_client *c, const char *command, const char *uri);
 void jobs_client_fini(jobs_client *c);
-int jobs_client_has_file(const jobs_client *c); /* no program can open the file meanwhile */
-void jobs_client_release(jobs_client *c);       /* the next request opens the queue again */
+int jobs_client_has_file(const jobs_client *c);      /* no program can open the file meanwhile */
+int jobs_client_finds_program(const jobs_client *c); /* on the control socket; it does not open the file */
+void jobs_client_release(jobs_client *c);            /* the next request opens the queue again */
 
 /* Send a request to the program that has the queue, or else carry it out here. An error means that c->response has no
  * response, and c->err says why. */

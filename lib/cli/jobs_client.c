@@ -21,6 +21,7 @@ enum {
     STARTING_MS = 1000, /* for a program that has the file to begin listening */
     HOLD_MS = 1000,     /* the file stays open for this long, plus the time that opening it took */
     PAUSE_MS = 25,
+    SOCKET_PATH_SIZE = PATH_MAX + sizeof LII_CONTROL_SUFFIX,
     MAX_RESPONSE_BYTES = 1 << 30
 };
 
@@ -111,18 +112,34 @@ static li_status exchange(jobs_client *c, int fd, const char *request, size_t le
     return LI_OK;
 }
 
+/* Returns a descriptor, or a negative errno. */
+static int connect_to_program(const jobs_client *c, char path[SOCKET_PATH_SIZE])
+{
+    char file[PATH_MAX];
+
+    if (queue_is_database(c->uri) || !realpath(queue_file_of(c->uri), file))
+        return -ENOENT;
+    snprintf(path, SOCKET_PATH_SIZE, "%s" LII_CONTROL_SUFFIX, file);
+    return lii_os_connect(path, file);
+}
+
+int jobs_client_finds_program(const jobs_client *c)
+{
+    char path[SOCKET_PATH_SIZE];
+    int fd = connect_to_program(c, path);
+
+    if (fd >= 0)
+        close(fd);
+    return fd >= 0;
+}
+
 /* Returns LI_E_NOT_FOUND if no program listens, and LI_E_THROTTLED if too many clients wait for it. */
 static li_status send_to_program(jobs_client *c, const char *request, size_t len)
 {
-    char path[PATH_MAX + sizeof LII_CONTROL_SUFFIX];
-    char file[PATH_MAX];
+    char path[SOCKET_PATH_SIZE] = "";
+    int fd = connect_to_program(c, path);
     li_status status;
-    int fd;
 
-    if (queue_is_database(c->uri) || !realpath(queue_file_of(c->uri), file))
-        return LI_E_NOT_FOUND;
-    snprintf(path, sizeof path, "%s" LII_CONTROL_SUFFIX, file);
-    fd = lii_os_connect(path, file);
     if (fd == -ENOENT || fd == -ECONNREFUSED || fd == -ENAMETOOLONG)
         return LI_E_NOT_FOUND;
     if (fd == -EACCES)

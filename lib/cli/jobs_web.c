@@ -2,7 +2,14 @@
  * web console's stylesheet and helpers.
  *
  * The page posts the requests of control/request.c to /call, and this file passes them on. Every local user can reach
- * the port, so a call needs a token. That is in the fragment of the printed URL, which browsers send to nobody. */
+ * the port, so a call needs a token. That is in the fragment of the printed URL, which browsers send to nobody.
+ *
+ * This file carries out three more operations itself:
+ *
+ *     op              members     response
+ *     retry-begin     function    run, jobs       collects the failed jobs, and changes nothing
+ *     retry-step      run         results, run    retries the next batch of the collected jobs
+ *     find-program                is_found        whether a program listens on the control socket */
 #include "cli/jobs.h"
 
 #ifdef CLI_WEB
@@ -128,49 +135,61 @@ static li_status retry_batch(page_server *s, lii_buf *response, int *is_done, li
     return status == LI_OK ? response->status : status;
 }
 
-/* The operation retry-all is this file's own. It begins with a `function`, and goes on with the `run` of its response. */
-static enum MHD_Result retry_all(page_server *s, struct MHD_Connection *connection, lii_json_value request)
+static void end_retry(page_server *s)
+{
+    li_private_retry_free(s->retry);
+    s->retry = NULL;
+}
+
+static enum MHD_Result begin_retry(page_server *s, struct MHD_Connection *connection, lii_json_value request)
 {
     const lii_retry_client client = jobs_retry_client(s->client);
-    int64_t run = lii_json_get_i64(request, "run", 0);
     li_error err = LI_ERROR_INIT;
-    li_status status = LI_OK;
-    enum MHD_Result result;
     char function[100];
-    lii_buf response;
-    int is_done = 0;
+    char response[100];
+    li_status status;
 
     if (!jobs_text(request, "function", function, sizeof function)[0])
         return refuse(connection, 400, "The function is missing.");
-    if (run != 0 && (run != s->n_retries || !s->retry))
+    end_retry(s);
+    s->n_retries++;
+    status = li_private_retry_begin(&client, function, NULL, 0, &s->retry, &err);
+    if (status != LI_OK) {
+        end_retry(s);
+        return refuse(connection, 503, err.text[0] ? err.text : li_strerror(status));
+    }
+    snprintf(response, sizeof response, "{\"run\":%lld,\"jobs\":%zu}", (long long)s->n_retries,
+             li_private_retry_count(s->retry));
+    return respond(connection, 200, "application/json", lii_slice(response, LI_Z), NULL);
+}
+
+static enum MHD_Result continue_retry(page_server *s, struct MHD_Connection *connection, lii_json_value request)
+{
+    li_error err = LI_ERROR_INIT;
+    enum MHD_Result result;
+    li_status status;
+    lii_buf response;
+    int is_done = 0;
+
+    if (!s->retry || lii_json_get_i64(request, "run", 0) != s->n_retries)
         return refuse(connection, 409, "This retry has stopped, because another window has begun one.");
-    if (run == 0) {
-        li_private_retry_free(s->retry);
-        s->n_retries++;
-        status = li_private_retry_begin(&client, function, NULL, 0, &s->retry, &err);
-    }
     lii_buf_init(&response, &lii_malloc_allocator);
+    status = retry_batch(s, &response, &is_done, &err);
+    if (status != LI_OK || is_done)
+        end_retry(s);
     if (status == LI_OK)
-        status = retry_batch(s, &response, &is_done, &err);
-    if (status != LI_OK || is_done) {
-        li_private_retry_free(s->retry);
-        s->retry = NULL;
-    }
-    s->close_ns = lii_os_after_ms(LINGER_MS);
-    if (status == LI_OK)
-        result = respond(connection, 200, "application/json", lii_piece(response.data, response.len),
-                         name_source(s->client));
+        result = respond(connection, 200, "application/json", lii_piece(response.data, response.len), NULL);
     else
         result = refuse(connection, 503, err.text[0] ? err.text : li_strerror(status));
     lii_buf_fini(&response);
     return result;
 }
 
-static int is_retry_all(const page_body *body)
+static enum MHD_Result find_program(page_server *s, struct MHD_Connection *connection)
 {
-    char op[16];
+    const char *response = jobs_client_finds_program(s->client) ? "{\"is_found\":true}" : "{\"is_found\":false}";
 
-    return strcmp(jobs_text(lii_json_parse(body->text, body->len), "op", op, sizeof op), "retry-all") == 0;
+    return respond(connection, 200, "application/json", lii_slice(response, LI_Z), NULL);
 }
 
 static enum MHD_Result pass_on(page_server *s, struct MHD_Connection *connection, page_body *body)
@@ -182,10 +201,28 @@ static enum MHD_Result pass_on(page_server *s, struct MHD_Connection *connection
         if (body->text[i] == '\n')
             body->text[i] = ' ';
     status = jobs_send(c, body->text, body->len);
-    s->close_ns = lii_os_after_ms(LINGER_MS);
     if (status != LI_OK)
         return refuse(connection, 503, c->err.text);
     return respond(connection, 200, "application/json", lii_piece(c->response.data, c->response.len), name_source(c));
+}
+
+static enum MHD_Result serve_call(page_server *s, struct MHD_Connection *connection, page_body *body)
+{
+    lii_json_value request = lii_json_parse(body->text, body->len);
+    enum MHD_Result result;
+    char op[16];
+
+    jobs_text(request, "op", op, sizeof op);
+    if (strcmp(op, "find-program") == 0)
+        return find_program(s, connection);
+    if (strcmp(op, "retry-begin") == 0)
+        result = begin_retry(s, connection, request);
+    else if (strcmp(op, "retry-step") == 0)
+        result = continue_retry(s, connection, request);
+    else
+        result = pass_on(s, connection, body);
+    s->close_ns = lii_os_after_ms(LINGER_MS);
+    return result;
 }
 
 /* Runs when the headers have arrived. Only a valid call gets a body, and is continued. */
@@ -219,10 +256,8 @@ static enum MHD_Result serve_request(void *user, struct MHD_Connection *connecti
     (void)version;
     if (!body)
         return begin_request(user, connection, url, method, state);
-    if (*len == 0 && is_retry_all(body))
-        return retry_all(user, connection, lii_json_root(body->text, body->len));
     if (*len == 0)
-        return pass_on(user, connection, body);
+        return serve_call(user, connection, body);
     if (*len > sizeof body->text - body->len)
         return MHD_NO;
     memcpy(body->text + body->len, data, *len);

@@ -275,6 +275,11 @@ li_status li_private_retry_begin(const lii_retry_client *client, const char *fun
     return status == LI_OK ? order_retry_jobs(run, err) : status;
 }
 
+size_t li_private_retry_count(const lii_retry_run *run)
+{
+    return run->jobs.len / sizeof(retry_job);
+}
+
 void li_private_retry_free(lii_retry_run *run)
 {
     if (!run)
@@ -290,7 +295,7 @@ void li_private_retry_free(lii_retry_run *run)
 static void choose_retry_batch(lii_retry_run *run)
 {
     const retry_job *jobs = (const retry_job *)(void *)run->jobs.data;
-    size_t n_jobs = run->jobs.len / sizeof *jobs;
+    size_t n_jobs = li_private_retry_count(run);
 
     for (run->n_batch = 0; run->n_batch < LII_FAILED_BATCH && run->next < n_jobs; run->next++) {
         const retry_job *job = &jobs[run->next];

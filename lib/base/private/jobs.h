@@ -28,6 +28,7 @@ typedef struct lii_retry_client {
 /* Collects these jobs. Without IDs, it collects the failed jobs of the function, or of all if that is NULL. Free *run also after an error. */
 LI_API li_status li_private_retry_begin(const lii_retry_client *client, const char *function, const li_id *ids,
                                         size_t n_ids, lii_retry_run **run, li_error *err);
+LI_API size_t li_private_retry_count(const lii_retry_run *run); /* the number of collected jobs */
 /* Retries the next batch. Repeat it until it sets *is_done or fails. */
 struct li_retried_job;
 LI_API li_status li_private_retry_step(lii_retry_run *run, void (*each)(void *user, const struct li_retried_job *job),

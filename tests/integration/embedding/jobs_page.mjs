@@ -1,26 +1,8 @@
 // Uses the page of `lambdainvoke jobs FILE web` in Chromium, on the queue that jobs_page.py has filled. At the end it kills the program.
 import assert from "node:assert/strict";
-import puppeteer from "puppeteer-core";
+import { browse } from "./jobs_browser.mjs";
 
-const [chromium, url, program] = process.argv.slice(2);
-const browser = await puppeteer.launch({
-  executablePath: chromium,
-  timeout: 120000,
-  args: ["--no-sandbox", "--disable-background-networking", "--disable-component-update", "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1"],
-});
-
-try {
-  const page = await browser.newPage();
-  const errors = [];
-  page.on("pageerror", (error) => errors.push(error));
-  page.setDefaultTimeout(60000);
-  await page.setViewport({ width: 1000, height: 560 });
-
-  const shows = (selector, text) => page.waitForFunction((s, t) => document.querySelector(s)?.textContent.includes(t), {}, selector, text);
-  const press = (selector, text) =>
-    page.$eval(selector, (within, t) => [...within.querySelectorAll("a, button")].find((e) => e.textContent.startsWith(t)).click(), text);
-  const save = (name) => process.env.SCREENSHOTS && page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}.png` });
-
+await browse(async ({ page, url, shows, press, save, ask }) => {
   await page.goto(url);
   await shows("#counts", "100,000");
   await press("#counts", "webhook");
@@ -92,7 +74,7 @@ try {
   await shows("#states", "Failed 0");
   await shows("#states", "Due 56");
 
-  process.kill(Number(program), "SIGKILL");
+  await ask("kill");
   await shows("#source", "No program is running");
   await press("#counts", "100,001");
   await shows("#pager", "of 100,001");
@@ -102,7 +84,4 @@ try {
 
   await page.goto(url.replace(/#.*/, "#wrong"));
   await shows("#gone", "The token is missing or wrong");
-  assert.deepEqual(errors, []);
-} finally {
-  await browser.close();
-}
+});

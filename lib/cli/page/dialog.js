@@ -1,0 +1,108 @@
+// dialog.js - the dialog that shows one job, or the rows of the outbox that have errors. page.js refreshes it with the page.
+
+// While the dialog is open, this has `read`, which resolves to its current content, and the `id` of its job if it has one.
+let dialogSubject = null;
+
+function closeDialog() {
+  dialogSubject = null;
+  $("#job").close();
+}
+const closeDialogOf = (id) => dialogSubject?.id === id && closeDialog();
+
+// The first button has the focus when the dialog opens, so the dialog starts at its top.
+const dialogTitle = (text) => line(el("h1", {}, text), button("Close", closeDialog, { className: "end" }));
+
+async function openDialog(subject) {
+  const content = await subject.read();
+  closeDialog();
+  dialogSubject = subject;
+  $("#job").replaceChildren(...children(content));
+  $("#job").showModal();
+  $("#job").scrollTop = 0;
+}
+
+async function refreshDialog() {
+  const subject = dialogSubject;
+  if (!subject || !$("#job").open) return;
+  const content = await subject.read().catch((error) => {
+    if (!error.status) throw error;
+    return [dialogTitle($("#job h1").textContent), el("p", { className: "error" }, visible(error.message))];
+  });
+  if (subject === dialogSubject) fill($("#job"), content);
+}
+
+// ---- one job
+
+function jobFacts(job, jobState, now) {
+  const time = (ms) => ms && `${instant(ms)} UTC (${relative(ms, now)})`;
+  const facts = [
+    ["Function", visible(job.function + (job.qualifier && `:${job.qualifier}`))],
+    ["State", jobState],
+    ["Attempts", String(job.attempts)],
+    ["Queued", time(job.accepted_ms)],
+    ["Due", time(job.due_ms)],
+    ["Last failure", time(job.failed_ms)],
+    ["Unique key", memberText(job, "unique_key")],
+  ];
+  return el(
+    "table",
+    {},
+    facts.filter(([, value]) => value).map(([label, value]) => keyed_tr(label, el("th", { scope: "row" }, label), td(value))),
+  );
+}
+
+function payloadSection(job) {
+  const original = memberBytes(job, "payload");
+  const text = el("pre", { id: "payload", tabIndex: 0 });
+  const save = () => download(`${job.id}.${"payload" in job ? "txt" : "bin"}`, original);
+  show_text(text, memberText(job, "payload"), original);
+  return el("section", { "data-key": "payload" }, h2(`Payload (${size(job.payload_bytes)})`, plain("Download", save)), text);
+}
+
+// `others` are further jobs that a search has found. A job that leaves the queue stays in the dialog, without its buttons.
+function openJob(id, others = []) {
+  let shown, payload;
+  async function read() {
+    let isGone = false;
+    try {
+      shown = await call({ op: "show", id });
+    } catch (error) {
+      isGone = shown && error.status === "LI_E_NOT_FOUND";
+      if (!isGone) throw error;
+    }
+    const { job, now_ms } = shown;
+    const other = (each) => line(jobLink(each), `${each.state}, queued at ${instant(each.accepted_ms)} UTC`);
+    payload ??= payloadSection(job);
+    return [
+      dialogTitle(job.id),
+      jobFacts(isGone ? { ...job, accepted_ms: 0, due_ms: 0, failed_ms: 0 } : job, isGone ? "no longer in the queue" : job.state, now_ms),
+      lastError(job) && el("section", { "data-key": "error" }, h2("Last error"), el("pre", { className: "bad", tabIndex: 0 }, lastError(job))),
+      payload,
+      !isGone && el("p", { className: "row", "data-key": "buttons" }, jobButtons(job)),
+      others.length > 0 && el("section", { id: "others" }, h2("Other jobs that match"), others.map(other)),
+    ];
+  }
+  return openDialog({ id, read });
+}
+
+// ---- the outbox
+
+function openOutbox(cursor) {
+  const cells = (entry) => [td(entry.id), td(visible(entry.function)), el("td", { className: "text" }, memberText(entry, "payload")), errorCell(entry)];
+  async function read() {
+    const page = await call({ op: "outbox", cursor, limit: PAGE_JOBS });
+    const table = el(
+      "table",
+      { className: "list waiting" },
+      headings("ID", "Function", "Beginning of the payload", "Error"),
+      page.rows.map((entry) => keyed_tr(entry.id, cells(entry))),
+    );
+    return [
+      dialogTitle("Outbox rows with errors"),
+      small("A row whose function is missing runs when a worker has it. Correct any other row and set its error to NULL, or delete it."),
+      page.rows.length > 0 ? table : quiet(`No ${cursor ? "further " : ""}row has an error.`),
+      line(button("Next", () => openOutbox(page.cursor), { disabled: !page.cursor })),
+    ];
+  }
+  return openDialog({ read });
+}
