@@ -49,6 +49,8 @@ struct li_api {
     li_api_options options;
     char *allowed_hosts;
     li_private_packer pack;      /* NULL: packages are downloaded as they are stored */
+    int seals_templates;         /* these two are for lambda/seal.c */
+    int refuses_code;
     atomic_int open_requests;
     struct lii_request *_Atomic spare; /* an ended one, its buffers empty and small; NULL: none */
     struct lii_pattern *_Atomic patterns;        /* compiled ones (members.c) */

@@ -276,6 +276,8 @@ static li_status make_api(server *s, generation *g)
     if (status == LI_OK && is_private && !s->context.is_shared)
         li_private_api_set_packer(g->api, download_folder);
     if (status == LI_OK)
+        li_private_api_seal_templates(g->api, s->context.options.allow_code);
+    if (status == LI_OK)
         li_private_api_check_requests(g->api, credentials_key_of_functions(&s->context.options), log_of_engine());
     if (status == LI_OK && g->runtimes && s->context.options.template)
         li_private_runtimes_check_responses(g->runtimes, g->api);

@@ -142,7 +142,7 @@ int main(int argc, char **argv)
         .context = { .lock = PTHREAD_MUTEX_INITIALIZER },
         .runtimes = { .context = &s.context, .process_lock = PTHREAD_MUTEX_INITIALIZER, .deploy_lock = PTHREAD_MUTEX_INITIALIZER,
                       .probe_lock = PTHREAD_MUTEX_INITIALIZER, .spares = { .lock = PTHREAD_MUTEX_INITIALIZER },
-                      .local_codes = { .allocator = &lii_malloc_allocator } },
+                      .local_codes = { .allocator = &lii_malloc_allocator }, .deployed = { .allocator = &lii_malloc_allocator } },
         .http = { .context = &s.context, .runtimes = &s.runtimes, .run_lock = PTHREAD_MUTEX_INITIALIZER, .lock = PTHREAD_MUTEX_INITIALIZER,
                   .accept_lock = PTHREAD_MUTEX_INITIALIZER },
         .websockets = { .http = &s.http },

@@ -93,7 +93,7 @@ static li_status find_code(const lii_request *request, li_slice known, char hash
     return LI_OK;
 }
 
-/* Check and keep the code of a request, and say its hash and size in the attributes. */
+/* Checks and stores the code of a request, and puts its hash and size into the attributes. */
 static li_status take_code(const lii_request *request, const cJSON *code, li_slice zip, cJSON *attributes, int is_dry,
                            li_error *err)
 {
@@ -117,17 +117,15 @@ static li_status take_code(const lii_request *request, const cJSON *code, li_sli
         status = lii_code_keep(request, zip, is_dry, hash, err);
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "CodeSha256");
     cJSON_DeleteItemFromObjectCaseSensitive(attributes, "CodeSize");
-    cJSON_DeleteItemFromObjectCaseSensitive(attributes, "TemplateCodeSha256");
     if (status != LI_OK)
         return status;
     snprintf(size, sizeof size, "%zu", len);
     lii_doc_add_string(attributes, "CodeSha256", hash);
     lii_doc_add(attributes, "CodeSize", cJSON_CreateRaw(size));
-    /* A template's code runs without --allow-code, also on the other servers of a cluster, and as an old version after a
-     * restart. Clients can neither see nor set this attribute. */
+    /* The code is a template's for as long as the two hashes are equal. Clients can neither see nor set this one. */
     if (lii_request_replaces(request) ||
         (request->given.flags & LI_API_OF_HOST && li_settings_is_shared(request->engine)))
-        lii_doc_add_string(attributes, "TemplateCodeSha256", hash);
+        lii_doc_set(attributes, "TemplateCodeSha256", cJSON_CreateString(hash));
     return lii_doc_is_complete(attributes) ? LI_OK : LI_E_NOMEM;
 }
 
@@ -242,8 +240,8 @@ static li_status check_new_name(li_engine *engine, li_slice name, li_error *err)
     return LI_OK;
 }
 
-/* An earlier release may have left the same attributes in another order, or without TemplateCodeSha256. Keeping that
- * text avoids a change, which would publish a new version. */
+/* An earlier release may have left the same attributes in another order, or without TemplateCodeSha256 and the seal.
+ * Keeping that text avoids a change, which would publish a new version. */
 static void keep_equal_attributes(li_engine *engine, lii_draft *s)
 {
     li_function_info was = { .size = sizeof was };
@@ -257,6 +255,8 @@ static void keep_equal_attributes(li_engine *engine, lii_draft *s)
         after = cJSON_Parse(s->text); /* the draft has raw members, which do not compare */
     if (!cJSON_HasObjectItem(before, "TemplateCodeSha256") && !li_settings_is_shared(engine))
         cJSON_DeleteItemFromObjectCaseSensitive(after, "TemplateCodeSha256");
+    if (!lii_doc_get(before, LI_PRIVATE_SEAL))
+        cJSON_DeleteItemFromObjectCaseSensitive(after, LI_PRIVATE_SEAL);
     if (cJSON_Compare(before, after, 1))
         text = cJSON_PrintUnformatted(before);
     if (text) {
@@ -299,6 +299,8 @@ static li_status create(lii_request *request, cJSON *body, li_slice zip, li_func
         status = take_code(request, code, zip, s.attributes, 0, err);
     if (status == LI_OK)
         status = check_program(request, name, s.attributes, binding, err);
+    if (status == LI_OK)
+        status = lii_seal_add(request, s.attributes);
     if (status == LI_OK)
         status = lii_draft_close(request, &s, err);
     if (status == LI_OK)
@@ -385,6 +387,8 @@ static li_status update(lii_request *request, cJSON *body, li_slice zip, li_func
     status = s.attributes ? check_kind(body, s.attributes, err) : LI_E_NOMEM;
     if (status == LI_OK)
         status = take_code(request, body, zip, s.attributes, is_dry, err);
+    if (status == LI_OK)
+        status = lii_seal_check(request, info, s.attributes, err);
     if (status == LI_OK && cJSON_IsArray(cJSON_GetObjectItemCaseSensitive(body, "Architectures"))) {
         cJSON_DeleteItemFromObjectCaseSensitive(s.attributes, "Architectures");
         /* it keeps its name */

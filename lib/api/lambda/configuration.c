@@ -276,6 +276,8 @@ static li_status change(lii_request *request, cJSON *body, li_function_info *inf
     if (status == LI_OK)
         status = lii_draft_begin(request, body, info, &s, err);
     if (status == LI_OK)
+        status = lii_seal_check(request, info, s.attributes, err);
+    if (status == LI_OK)
         status = lii_draft_close(request, &s, err);
     s.spec.name = request->parts[0];
     if (status == LI_OK)

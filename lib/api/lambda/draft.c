@@ -264,6 +264,7 @@ int lii_configuration_is_ours(const char *name)
                                         "LastUpdateStatusReasonCode",
                                         "LoggingConfig",
                                         "TemplateCodeSha256",
+                                        LI_PRIVATE_SEAL,
                                         "RuntimeVersionConfig",
                                         "TenancyConfig" };
     size_t i = 0;

@@ -52,6 +52,13 @@ int lii_configuration_is_ours(const char *name);
 /* The attributes of a function to be changed, ended by cJSON_Delete; NULL: no memory. */
 struct cJSON *lii_attributes_of(li_engine *engine, const li_function_info *f);
 
+/* ---- seal.c */
+
+li_status lii_seal_add(const lii_request *request, struct cJSON *attributes); /* if a template has sent the request */
+/* Errors: LI_E_DENIED a client may not give the function the attributes `after`; LI_E_NOMEM. */
+li_status lii_seal_check(const lii_request *request, const li_function_info *function, const struct cJSON *after,
+                         li_error *err);
+
 /* ---- isolation.c */
 
 extern const lii_member lii_tenancy_members[], lii_capacity_members[];

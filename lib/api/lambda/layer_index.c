@@ -326,6 +326,16 @@ li_status lii_layers_check(const lii_request *request, cJSON *attributes, li_err
     return status;
 }
 
+int32_t li_private_api_is_template_layer(li_api *api, const char *arn)
+{
+    int is_own, is_of_template;
+
+    pthread_mutex_lock(&api->changing);
+    is_of_template = cJSON_IsTrue(lii_doc_get(find_own(api, arn, &is_own), "CodeOfTemplate"));
+    pthread_mutex_unlock(&api->changing);
+    return is_of_template;
+}
+
 /* A version never changes, so only one that is unknown makes this ask the database. */
 li_status lii_layer_hash(li_api *api, const char *arn, char out[48])
 {

@@ -129,6 +129,8 @@ static li_status publish(lii_request *request, const char *name, const cJSON *bo
     lii_doc_add_number(version, "CodeSize", (double)zip.len);
     lii_doc_add_string(version, "CodeSha256", hash);
     lii_doc_add_number(version, "CodeUnzipped", (double)lii_code_unzipped_size(request->api, hash));
+    if (lii_request_replaces(request))
+        lii_doc_add_bool(version, "CodeOfTemplate", 1);
     status = store_layer_version(request->api, name, version, err);
     if (status != LI_OK)
         return status;

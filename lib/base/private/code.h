@@ -5,6 +5,7 @@
 #include <lambdainvoke/source.h>
 #include <lambdainvoke/status.h>
 
+struct cJSON;
 struct li_api;
 
 /* The package of a template's function or layer may only name a folder. For a download of that package, pack gives the
@@ -14,6 +15,18 @@ typedef li_status (*li_private_packer)(void *user, const char *sha256,
                                        li_status (*write)(void *to, const char *bytes, size_t len), void *to,
                                        li_error *err);
 LI_API void li_private_api_set_packer(struct li_api *api, li_private_packer pack);
+
+/* The attribute of a function that has the code and the settings with which a template has deployed it. */
+#define LI_PRIVATE_SEAL "TemplateSeal"
+/* Seal the functions that templates deploy from now on. Unless allows_code is set, clients cannot change the sealed
+ * settings. Call it before the first request. */
+LI_API void li_private_api_seal_templates(struct li_api *api, int32_t allows_code);
+LI_API int32_t li_private_seal_is_intact(const struct cJSON *attributes); /* 0 also if there is no seal */
+/* The name of a setting that chooses what runs and differs between a and b, or NULL. Each is a function's attributes or
+ * the input of CreateFunction. The code is not compared. */
+LI_API const char *li_private_seal_find_change(const struct cJSON *a, const struct cJSON *b);
+/* Whether a template has published this layer version. Earlier releases did not record that. */
+LI_API int32_t li_private_api_is_template_layer(struct li_api *api, const char *arn);
 
 typedef struct li_private_file_filter {
     int (*wants)(const void *user, const char *path); /* path is that in the zip file */

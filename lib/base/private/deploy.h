@@ -78,6 +78,9 @@ enum { LI_PRIVATE_APPLY_CODE_ONLY = 1 << 17 };
 /* A flag of li_apply_options: a resource whose call and code have not changed keeps the changes that were made to it
  * through the API, with a warning, unless the last apply was cut off. */
 enum { LI_PRIVATE_APPLY_KEEP_CHANGES = 1 << 18 };
+/* A flag of li_apply_options, and an exception to the previous one: a function is replaced if its code, or a setting
+ * that chooses what runs, was changed through the API. */
+enum { LI_PRIVATE_APPLY_RESTORE_CODE = 1 << 22 };
 /* A flag of li_apply_options: `service` may return LI_E_WOULD_BLOCK, and so does the apply then. The next apply to the
  * stack must have the same templates and options. It continues with the resource that has waited, and repeats that
  * resource's calls of `service`. */

@@ -152,6 +152,8 @@ static li_apply_options choose_options(deployment *d)
     options.flags = LI_APPLY_ONLY_STACK;
     if (d->mode < DEPLOY_TRIAL)
         options.flags |= LI_PRIVATE_APPLY_KEEP_CHANGES;
+    if (!context->options.allow_code)
+        options.flags |= LI_PRIVATE_APPLY_RESTORE_CODE;
     if (context->options.permissions == PERMISSIONS_ENFORCE)
         options.flags |= LI_APPLY_ENFORCE_PERMISSIONS;
     if (context->options.permissions == PERMISSIONS_ENFORCE_ALL)

@@ -2,7 +2,7 @@
  * li_project_apply calls it through the callbacks that deploy.c sets, and reload/ uses it to locate code.
  *
  * The API requires a package for each function, so a folder gets a small zip that only names it, and the hash of that
- * zip leads back to the folder. This lets the server run the template's code without --allow-code. In a cluster the
+ * zip leads back to the folder. In a cluster the
  * package has the folder's files instead (pack.c), because other servers may have to run it. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -323,6 +323,8 @@ li_status deploy_allow_code(void *user, const li_stack_resource *resource)
     deployment *d = user;
     li_status status = deploy_is_checking(d) ? allow_key(d, resource->id) : LI_OK;
 
+    if (status == LI_OK && d->mode < DEPLOY_TRIAL && strcmp(resource->call, "CreateFunction") == 0)
+        status = allowed_add_function(d->proj->runtimes, resource->input, resource->id);
     deploy_end_sending(d);
     if (d->mode < DEPLOY_CODE || (d->mode == DEPLOY_CODE && d->is_changed))
         old_sdk_check(d->proj, resource, &d->location, &d->checked_code);

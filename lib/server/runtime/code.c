@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/private.h"
 #include "server/runtime/runtime.h"
 
 /* ---- code that a template names */
@@ -66,14 +67,6 @@ const local_code *local_code_find(runtimes *all, const char *key)
 static int has_own_folder(const runtimes *all, const local_code *named)
 {
     return named && named->folder[0] && named->epoch == all->code_epoch;
-}
-
-/* The package may be that of an old version, or of a newer template that another server of a cluster has applied. */
-static int is_of_a_template(const runtimes *all, const cJSON *attributes)
-{
-    const char *hash = member_text(attributes, "TemplateCodeSha256");
-
-    return all->context->options.template && hash[0] && strcmp(hash, member_text(attributes, "CodeSha256")) == 0;
 }
 
 /* ---- the code of a function */
@@ -138,6 +131,8 @@ static li_status open_layers(runtimes *all, process_code *code, process_spec *of
             status = LI_OK;
         else
             status = open_code(all, arn, &code->layers[of->n_layers], err);
+        if (status == LI_OK && !path && allowed_check_layer(all, arn, err) != LI_OK)
+            return LI_E_DENIED;
         if (status == LI_OK) {
             if (path)
                 of->layers[of->n_layers] = path;
@@ -180,6 +175,7 @@ static const char *find_code(runtimes *all, process_spec *of, process_code *code
 {
     const local_code *named = await_local_code(all, member_text(of->attributes, "CodeSha256"));
     const local_code *missing_layer = local_code_find_missing_layer(all, of->attributes);
+    const char *refusal = allowed_check_function(all, of, err);
     int is_local = has_own_folder(all, named);
 
     of->all = all;
@@ -189,8 +185,8 @@ static const char *find_code(runtimes *all, process_spec *of, process_code *code
     of->connections_host = all->connections_host;
     of->runtime = member_text(of->attributes, "Runtime");
     of->handler = member_text(of->attributes, "Handler");
-    if (!all->context->options.allow_code && !named && !is_of_a_template(all, of->attributes))
-        return "Running uploaded code is disabled: start lambdainvoked with --allow-code";
+    if (refusal)
+        return refusal;
     if (named && named->missing[0])
         return named->missing;
     if (missing_layer)
@@ -207,7 +203,7 @@ static const char *find_code(runtimes *all, process_spec *of, process_code *code
     of->is_bundle = is_local && named->is_bundle;
     if (of->is_bundle)
         of->handler = find_bundled_handler(of->folder, of->handler);
-    of->is_of_template = named || is_of_a_template(all, of->attributes);
+    of->is_of_template = named || allowed_has_template_code(all, of->attributes);
     if (open_layers(all, code, of, log, err) != LI_OK)
         return err->text;
     return NULL;
@@ -259,7 +255,7 @@ static int version_lacks_code(runtimes *all, const cJSON *attributes)
 
     if (named)
         return is_incomplete(all, named, attributes);
-    if (!is_of_a_template(all, attributes) || open_code(all, hash, &package, NULL) != LI_OK)
+    if (!allowed_has_template_code(all, attributes) || open_code(all, hash, &package, NULL) != LI_OK)
         return 0;
     has_no_files = is_placeholder(li_api_code_get_path(package));
     li_api_code_close(package);
@@ -271,16 +267,25 @@ typedef struct replaced_attribute {
     const char *name;
 } replaced_attribute;
 
+static void move_member(cJSON *from, cJSON *to, const char *name)
+{
+    cJSON *value = cJSON_DetachItemFromObjectCaseSensitive(from, name);
+
+    cJSON_DeleteItemFromObjectCaseSensitive(to, name);
+    if (value)
+        lii_doc_add(to, name, value);
+}
+
+/* The seal stays intact only if a template has set the new value. */
 static void replace_attribute(void *user, const char *json, size_t len)
 {
     const replaced_attribute *to = user;
     cJSON *from = cJSON_ParseWithLength(json, len);
-    cJSON *value = cJSON_DetachItemFromObjectCaseSensitive(from, to->name);
 
-    if (from)
-        cJSON_DeleteItemFromObjectCaseSensitive(to->attributes, to->name);
-    if (value)
-        lii_doc_add(to->attributes, to->name, value);
+    if (!from)
+        return;
+    move_member(from, to->attributes, to->name);
+    move_member(lii_doc_get(from, LI_PRIVATE_SEAL), lii_doc_get(to->attributes, LI_PRIVATE_SEAL), to->name);
     cJSON_Delete(from);
 }
 

@@ -30,7 +30,7 @@ enum { LINKS_UNCHECKED = -1 };
 #define BUNDLE_RUNTIME_FOLDER "/.runtime"
 #define BUNDLE_SDK_FOLDER BUNDLE_RUNTIME_FOLDER "/node_modules"
 
-/* Code that a template names, by the hash of its package or the ARN of its layer. It may run without --allow-code. */
+/* Code that a template names, by the hash of its package or the ARN of its layer. */
 typedef struct local_code {
     const char *folder, *packages, *missing, *path; /* as in li_project_code */
     const char *subfolder;  /* of /opt, for a layer that runs from its source: "python" or "nodejs"; otherwise "" */
@@ -112,6 +112,7 @@ typedef struct runtimes {
     pthread_mutex_t process_lock; /* guards the following */
     li_processes *processes;      /* NULL: no process has been started yet */
     lii_table local_codes;        /* by key; they are never freed */
+    lii_table deployed;           /* allowed.c: the input of each CreateFunction of the template, by name */
     /* raised when folders may have changed: a local_code of an older one runs from its package */
     _Atomic unsigned code_epoch;
     char code_folder[PATH_TEXT];       /* the folder of unpacked code that is removed when the server exits */
@@ -159,6 +160,9 @@ void runtimes_come_back(runtimes *all);
 const local_code *local_code_find_missing_layer(runtimes *all, const cJSON *function); /* NULL: none is missing */
 int local_code_lacks_handler(runtimes *all, const local_code *code,
                              const cJSON *function); /* 0 also if it cannot tell */
+
+/* ---- allowed.c */
+li_status allowed_add_function(runtimes *all, const char *input, const char *sha256); /* that a template has deployed */
 
 /* ---- code.c */
 int local_code_add(runtimes *all, const char *key, const local_code *code); /* copies both; -1: out of memory */
@@ -283,6 +287,13 @@ char **list_new(void);
 char **list_add(char **list, const char *format, ...) __attribute__((format(printf, 2, 3)));
 char **list_add_all(char **list, char *const *more); /* more may be NULL, as after running out of memory */
 void list_free(char **list);
+
+/* ---- allowed.c */
+const char *allowed_check_function(runtimes *all, const process_spec *of,
+                                   li_error *err);                            /* NULL, or why it may not run */
+li_status allowed_check_layer(runtimes *all, const char *arn, li_error *err); /* one that the API has */
+/* The package may be that of an old version, or of a newer template that another server of a cluster has applied. */
+int allowed_has_template_code(const runtimes *all, const cJSON *attributes);
 
 /* ---- code.c */
 #define PLACEHOLDER_TEXT "This is run from "            /* how the README in the package of a template's folder begins */

@@ -247,6 +247,23 @@ static int choose_code(lii_apply *a, const cJSON *input, const char *text, li_st
     return 0;
 }
 
+/* Whether a client has chosen what the function runs, and the server does not allow that. */
+static int must_restore_code(lii_apply *a, const cJSON *entry, const cJSON *input)
+{
+    cJSON *attributes = NULL;
+    int is_changed;
+
+    if (!(a->options->flags & LI_PRIVATE_APPLY_RESTORE_CODE))
+        return 0;
+    li_function_get_attributes(a->stack->engine, lii_member_text(input, "FunctionName"), LI_Z, NULL, 0, lii_doc_receive,
+                               &attributes, NULL);
+    is_changed = li_private_seal_find_change(attributes, input) != NULL;
+    if (strcmp(lii_member_text(attributes, "CodeSha256"), lii_member_text(entry, "CodeSha256")) != 0)
+        is_changed = 1;
+    cJSON_Delete(attributes);
+    return is_changed;
+}
+
 /* Returns 1 if the function keeps changes that were made through the API, and is done; 0 if it is to be replaced; or
  * -1. The caller is asked for the code as if the engine had that of the last apply, to learn whether there is newer. */
 static int try_to_keep(lii_apply *a, cJSON *entry, const cJSON *input, const char *text)
@@ -254,8 +271,10 @@ static int try_to_keep(lii_apply *a, cJSON *entry, const cJSON *input, const cha
     li_stack_code code = { .size = sizeof code, .previous = lii_member_text(entry, "Code") };
     char *packed = NULL;
     int result = choose_code(a, input, text, &code, &packed);
+    int has_other_code = result == 0 &&
+                         (strcmp(code.version, code.previous) != 0 || must_restore_code(a, entry, input));
 
-    if (result == 0 && lii_drift_keep(a, entry, input, strcmp(code.version, code.previous) != 0)) {
+    if (result == 0 && lii_drift_keep(a, entry, input, has_other_code)) {
         lii_apply_note(a, a->kept, lii_member_text(input, "FunctionName"));
         result = record_code(a, entry, text, &code) == LI_OK ? 1 : -1;
     }

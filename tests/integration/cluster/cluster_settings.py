@@ -248,7 +248,7 @@ def tell(server, name="tell"):
 def running_work(db, folder):
     """Events and FIFO messages that are running on all servers finish once, whatever changes meanwhile."""
     with contextlib.ExitStack() as stack:
-        servers = start_together(stack, [member(db, "running", "--template", path) for path in checkouts(folder, 3)])
+        servers = start_together(stack, [member(db, "running", "--template", path, "--allow-code") for path in checkouts(folder, 3)])
         pids = [tell(server)["pid"] for server in servers]
         for i, server in enumerate(servers):
             send_event(server, "worker", json.dumps({"name": f"event{i}"}))

@@ -230,7 +230,7 @@ def test_it_ends_with_the_settings_the_function_a_reset_and_the_server():
         return find_only_spare(p)
 
     with tempfile.TemporaryDirectory() as scratch:
-        p = make_project({"App": function()}, {})
+        p = make_project({"App": function()}, {}, "--allow-code")
         p.launcher.append("TMPDIR=" + scratch)
         with p:
             call(p, "App")

@@ -91,6 +91,7 @@ def check_stacks(tmp: Path, *storage: str) -> None:
     """Only the stored record tells which stack has the plain name, and that the timeout was changed through the API."""
     with start(tmp, ["billing", "shop"], *storage) as server:
         functions = [json.loads(server.call("GET", CONFIGURATION.format(name))[2]) for name in ("Work", "billing-Work")]
+        assert b"Runtime.HandlerNotFound" in server.invoke("Work")[2]  # It has no seal, and runs without --allow-code.
     found = [(function["Description"], function["Timeout"]) for function in functions]
     assert found == [("shop", 77), ("billing", 3)], found
 
