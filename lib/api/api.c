@@ -19,7 +19,7 @@
     X(event_config) X(mapping) X(recursion) X(policy) X(resource_policy) X(account) X(object_lambda) X(layers) X(layer_policy) \
     X(tags) X(url_config) X(upkeep) X(durable) X(durable_history) X(durable_job) X(durable_list) X(durable_pause) X(missing)
 #define ADMIN(X)                                                                                             \
-    X(host) X(limit) X(journal) X(metrics) X(event) X(outcome) X(backlog) X(queue) X(stream) X(table) X(destination) X(trigger) \
+    X(host) X(limit) X(journal) X(metrics) X(event) X(failed_event) X(outcome) X(backlog) X(queue) X(stream) X(table) X(destination) X(trigger) \
     X(occurrence) X(bucket) X(fault) X(overview) X(sample) X(execution) X(invocation) X(invocation_detail) X(link) \
     X(permission) X(findings) X(token)
 

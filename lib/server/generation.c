@@ -10,7 +10,7 @@
 #include "base/private.h"
 #include "server/server.h"
 
-enum { HISTORY_BYTES = 16 << 20 };
+enum { HISTORY_BYTES = 16 << 20, FAILED_EVENTS = 1000, FAILED_BYTES = 16 << 20 };
 
 /* ---- admin requests that a loop completes: a reset, and an advance of the clock */
 
@@ -199,6 +199,18 @@ static li_status make_engine(server *s, generation *g, int is_rehearsal, li_erro
     return endpoints_connect(&s->context.options, g->engine, parts, n_parts, err);
 }
 
+/* The web console lists failed events from the store. A durable queue stores all of them already. */
+static void store_failed_events(li_engine *engine)
+{
+    int64_t limit = 0;
+
+    li_config_get(engine, "failed.events", &limit);
+    if (limit != 0)
+        return;
+    li_config_set(engine, "failed.events", FAILED_EVENTS, NULL);
+    li_config_set(engine, "failed.bytes", FAILED_BYTES, NULL);
+}
+
 /* Settings come before the modules, which may need them, and after them, since they may have set others. --dry-run loads no modules. */
 static li_status furnish(server *s, generation *g, int is_rehearsal, li_error *err)
 {
@@ -212,6 +224,8 @@ static li_status furnish(server *s, generation *g, int is_rehearsal, li_error *e
     li_config_set(g->engine, "history.bytes", HISTORY_BYTES, NULL);
     if (!s->context.options.admin)       /* only the admin routes show payloads */
         li_config_set(g->engine, "history.payload_bytes", 0, NULL);
+    if (s->context.options.admin)
+        store_failed_events(g->engine);
     li_config_set(g->engine, "journal.steps", s->context.options.admin, NULL);
     if (status == LI_OK)
         status = settings_apply(&s->context.options, g, err);

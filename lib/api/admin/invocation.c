@@ -58,14 +58,19 @@ static void write_field(lii_json_writer *w, const char *name, li_slice value)
 
 void lii_history_write_payload(lii_json_writer *w, const char *name, const li_history_entry *e)
 {
-    char size_name[40];
+    char member[40];
 
-    snprintf(size_name, sizeof size_name, "%sBytes", name);
+    snprintf(member, sizeof member, "%sBytes", name);
     lii_json_member_string(w, name, e->text.ptr, e->text.len);
-    lii_json_member_u64(w, size_name, e->full_len);
+    lii_json_member_u64(w, member, e->full_len);
+    if (lii_utf8_end(e->text.ptr, e->text.len) < e->text.len) { /* the string has lost bytes */
+        snprintf(member, sizeof member, "%sBase64", name);
+        lii_json_key(w, member);
+        lii_json_base64(w, e->text.ptr, e->text.len);
+    }
     if (e->text.len < e->full_len) {
-        snprintf(size_name, sizeof size_name, "%sIsTruncated", name);
-        lii_json_member_bool(w, size_name, 1);
+        snprintf(member, sizeof member, "%sIsTruncated", name);
+        lii_json_member_bool(w, member, 1);
     }
 }
 

@@ -1,4 +1,6 @@
 /* outcome.c - how an event ended. */
+#include <lambdainvoke/jobs.h>
+
 #include "api/request.h"
 
 static const char *state_name(int32_t state)
@@ -6,6 +8,20 @@ static const char *state_name(int32_t state)
     static const char *const names[] = { "", "waiting", "running", "succeeded", "delivered", "dropped" };
 
     return state >= 1 && state <= 5 ? names[state] : "unknown";
+}
+
+static void note_failed(void *is_stored, const li_job *job)
+{
+    *(int *)is_stored = job->state == LI_JOB_FAILED;
+}
+
+static int is_stored_as_failed(li_engine *engine, const li_id *id, int32_t state)
+{
+    int is_stored = 0;
+
+    if (state == LI_EVENT_DELIVERED || state == LI_EVENT_DROPPED)
+        li_job_get(engine, id, note_failed, &is_stored, NULL);
+    return is_stored;
 }
 
 static void get_outcome(lii_request *request)
@@ -31,6 +47,7 @@ static void get_outcome(lii_request *request)
     lii_json_member_u64(&w, "Throttles", o.throttles);
     lii_json_member_u64(&w, "AcceptedMs", o.accepted_ms);
     lii_json_member_u64(&w, "EndedMs", o.ended_ms);
+    lii_json_member_bool(&w, "IsStored", is_stored_as_failed(request->engine, &id, o.state));
     lii_json_key(&w, "Attempts");
     lii_json_open(&w, '[');
     for (i = 0; i < o.n_attempts; i++) {

@@ -15,16 +15,25 @@ typedef struct overview {
     const char *function; /* whose URLs are being written */
 } overview;
 
+static void note_template(void *is_from_template, const char *json, size_t len)
+{
+    *(int *)is_from_template = lii_json_get(lii_json_root(json, len), "TemplateCodeSha256", LI_Z).type ==
+                               LII_JSON_STRING;
+}
+
 static void write_function(void *user, const li_function_info *info)
 {
     overview *o = user;
     li_metrics m = LI_METRICS_INIT;
+    int is_from_template = 0;
 
+    li_function_get_attributes(o->engine, info->name, LI_Z, NULL, 0, note_template, &is_from_template, NULL);
     li_metrics_get(o->engine, info->name, LI_Z, &m);
     lii_json_open(&o->w, '{');
     lii_json_member_string(&o->w, "FunctionName", info->name, LI_Z);
     lii_json_member_string(&o->w, "Description", info->description, LI_Z);
     lii_json_member_bool(&o->w, "IsPaused", info->is_paused);
+    lii_json_member_bool(&o->w, "IsFromTemplate", is_from_template);
     lii_json_member_u64(&o->w, "Invocations", m.invocations);
     lii_json_member_u64(&o->w, "Errors", m.errors);
     lii_json_member_u64(&o->w, "Throttles", m.throttles);

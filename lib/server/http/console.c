@@ -77,6 +77,7 @@ static char *print_apis(http_server *h)
     }
     pthread_mutex_unlock(&h->lock);
     lii_doc_add(document, "AllowsCode", cJSON_CreateBool(o->allow_code));
+    lii_doc_add(document, "HasTemplate", cJSON_CreateBool(o->template != NULL));
     if (lii_doc_is_complete(document))
         text = cJSON_PrintUnformatted(document);
     cJSON_Delete(document);

@@ -132,7 +132,7 @@ def removed_until_the_maximum_age(folder, *storage):
 
 
 def deleted_through_the_api():
-    with serve(clock="virtual") as host:
+    with serve("--set", "failed.events=0", clock="virtual") as host:
         queue_events(host, "echo", 4)
         ask(host, "DELETE", FUNCTIONS + "/echo")
         host.process.wait_for_log("echo: deleted with 4 queued events, which will be dropped")
