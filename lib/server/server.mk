@@ -22,7 +22,7 @@ $(O)/lambdainvoked: $(call objects,$(HOST_SRC)) $(O)/low.a $(CORE_SO) $(PARTS_SO
 # script by their hashes.
 CONSOLE := lib/server/console
 CONSOLE_BASE := $(patsubst %,$(CONSOLE)/%.js,base dom controls)
-CONSOLE_JS := $(CONSOLE_BASE) $(patsubst %,$(CONSOLE)/%.js,names logs test code mappings resources triggers durable events settings permissions invocations route_form problems routes diagram main)
+CONSOLE_JS := $(CONSOLE_BASE) $(patsubst %,$(CONSOLE)/%.js,names polled drafts payloads logs test zip code mappings resources triggers simulate durable events conflicts settings versions deleted permissions invocations route_form problems routes diagram main)
 hash = $$(env printf "$$({ echo; cat $(1); } | sha256sum | sed 's/ .*//; s/../\\x&/g')" | base64)
 # The recipe for a header with the page whose HTML, CSS and JavaScript files are the prerequisites. cli.mk uses it too.
 define embed_page

@@ -9,6 +9,8 @@ const enc = encodeURIComponent;
 const state = {
   functions: [],
   labels: new Map(), // the short name of each function
+  deleted: [], // the functions that no longer exist, but still have events or triggers
+  server: {}, // its options
   place: {},
   name: "",
   view: "test",
@@ -51,15 +53,17 @@ async function sign(method, target, body, headers) {
   headers.Authorization = `${algorithm} Credential=${id}/${scope.join("/")}, SignedHeaders=${names}, Signature=${signature}`;
 }
 
-// Ask the host. What it refuses is an Error with its own words.
-async function send(method, path, body, headers = {}) {
+const offline_error = () => Object.assign(new Error("The server is not responding. Is lambdainvoked still running?"), { is_offline: true });
+
+// Sends a request to the server, and returns its response with any status.
+async function send(method, path, body, headers = {}, signal = undefined) {
   if (body !== undefined) headers["Content-Type"] ??= "application/json";
   if (body !== undefined && typeof body !== "string") body = JSON.stringify(body);
   if (state.keys && !path.startsWith("/_")) await sign(method, path, body, headers);
   try {
-    return await fetch(path, { method, headers, body });
+    return await fetch(path, { method, headers, body, signal });
   } catch {
-    throw new Error("The server is not responding. Is lambdainvoked still running?");
+    throw offline_error();
   }
 }
 const read = (text) => {
@@ -69,17 +73,46 @@ const read = (text) => {
     return undefined;
   }
 };
-async function ask(method, path, body) {
-  const response = await send(method, path, body),
-    text = await response.text(),
-    told = read(text);
-  if (!response.ok)
-    throw Object.assign(new Error(told?.Message ?? told?.message ?? (text || `The server returned status ${response.status}.`)), {
-      status: response.status,
-    });
-  return told;
+// As `read`, but JSON.stringify gives each number of the result its original digits. Such a number may be an object.
+const read_exact = (text) =>
+  JSON.parse(text, (_, value, { source } = {}) => (typeof value === "number" && source && source !== String(value) ? JSON.rawJSON(source) : value));
+
+// AWS's message for a bad name quotes a regular expression. These say it in words, by the API's name for the member.
+const NAME_RULES = {
+  functionName: "function name. Use 1 to 64 letters, digits, hyphens and underscores",
+  name: "name. Use letters, digits, hyphens and underscores, and not only digits",
+  handler: "handler. Use the form FILE.FUNCTION, without spaces",
+};
+function explain_pattern(message) {
+  const [, value, member] = /Value '(.*?)' at '([\w.]+)' failed to satisfy constraint: Member must satisfy regular expression/s.exec(message) ?? [];
+  if (!member) return message;
+  return `“${value}” is not a valid ${NAME_RULES[member] ?? `value for ${member}. Check its spelling and its form`}.`;
 }
+
+// Returns the text of a successful response, and throws the server's message otherwise. A GET has a timeout, so that polling outlasts
+// a server that hangs.
+const GET_TIMEOUT_MS = 10000;
+async function ask_text(method, path, body) {
+  const response = await send(method, path, body, {}, method === "GET" ? AbortSignal.timeout(GET_TIMEOUT_MS) : undefined);
+  const text = await response.text().catch(() => Promise.reject(offline_error()));
+  if (response.ok) return text;
+  const error = read(text);
+  const message = error?.Message ?? error?.message ?? (text || `The server returned status ${response.status}.`);
+  throw Object.assign(new Error(explain_pattern(message)), { status: response.status });
+}
+const ask = async (method, path, body) => read(await ask_text(method, path, body));
 const get = (path) => ask("GET", path);
+
+// Returns the array `member` of all pages of a list in the Lambda API.
+async function get_all(path, member) {
+  let page = await get(path);
+  const all = page[member];
+  while (page.NextMarker) {
+    page = await get(`${path}?Marker=${enc(page.NextMarker)}`);
+    all.push(...page[member]);
+  }
+  return all;
+}
 
 // ---- how things are written
 
@@ -95,15 +128,6 @@ function span(ms) {
 const from_now = (ms) => (ms > state.clock.now_ms ? `in ${span(ms - state.clock.now_ms)}` : "now");
 const size = (n) => (n < 1024 ? plural(n, "byte") : n < 1 << 20 ? `${(n / 1024).toFixed(1)} KB` : `${(n / (1 << 20)).toFixed(1)} MB`);
 const short_arn = (arn) => arn.replace(/^arn:[^:]*:([^:]*):[^:]*:[^:]*:/, "$1 ");
-
-// What is shown anew when something has happened; what was opened in it stays open.
-function lively(e, show) {
-  e.dataset.live = "";
-  e.dataset.key = ++lively.count;
-  e.news = () => show().catch((error) => fill(e, el("p", { className: "error" }, error.message)));
-  return e;
-}
-lively.count = 0;
 
 // Saves `bytes`, which are a Uint8Array, an ArrayBuffer or a string for UTF-8, as a file.
 function download(name, bytes) {

@@ -109,28 +109,49 @@ function form(fields, text, job) {
     attempt($("button.main", this), async (submit) => show_done(submit, (await job(this.elements)) ?? "Saved."));
   }
   const row = ([label, control, help]) => {
-    control.id ||= "f-" + (control.name ?? label);
-    return [el("label", { htmlFor: control.id }, label), el("div", { "data-key": control.id }, control, help && small(help))];
+    const [field] = [control].flat();
+    field.id ||= "f-" + (field.name ?? label);
+    return [el("label", { htmlFor: field.id }, label), el("div", { "data-key": field.id }, control, help && small(help))];
   };
   return el("form", { onsubmit }, el("div", { className: "form" }, fields.map(row)), line(el("button", { className: "main" }, text)));
 }
 
-// A field for code or JSON: a new line begins below the one before, and further in after a bracket or a colon.
+// These edits go through execCommand, so that the browser can undo them.
+const insert_text = (text) => document.execCommand("insertText", false, text);
+
+function insert_line(field, step) {
+  const last = field.value.slice(0, field.selectionStart).split("\n").at(-1);
+  insert_text("\n" + last.match(/^[ \t]*/)[0] + (/[:{[(]$/.test(last) ? step : ""));
+}
+
+// Indents the selected lines, or inserts one step at the cursor.
+function indent(field, step) {
+  const { value, selectionStart, selectionEnd } = field;
+  if (selectionStart === selectionEnd) return insert_text(step);
+  const start = value.slice(0, selectionStart).lastIndexOf("\n") + 1;
+  const lines = value.slice(start, selectionEnd).replace(/^(?=.)/gm, step);
+  field.setSelectionRange(start, selectionEnd);
+  insert_text(lines);
+  field.setSelectionRange(start, start + lines.length);
+}
+
+// A field for code or JSON, which indents by `step`. Shift+Tab and Escape leave it.
 const editor = (step, props) =>
   el("textarea", {
     spellcheck: false,
     ...props,
     onkeydown(e) {
-      if (e.key !== "Enter" || e.ctrlKey || e.metaKey) return;
-      const last = this.value.slice(0, this.selectionStart).split("\n").at(-1);
+      const is_tab = e.key === "Tab" && !e.shiftKey;
+      if (this.readOnly || e.isComposing || e.ctrlKey || e.metaKey || e.altKey || !(is_tab || e.key === "Enter")) return;
       e.preventDefault();
-      document.execCommand("insertText", false, "\n" + last.match(/^ */)[0] + (/[:{[(]$/.test(last) ? step : ""));
+      if (is_tab) indent(this, step);
+      else insert_line(this, step);
     },
   });
-const choice = (name, values, now) =>
+const choice = (name, values, now, props) =>
   el(
     "select",
-    { name },
+    { name, ...props },
     values.map((v) => {
       const [value, text] = Array.isArray(v) ? v : [v, v];
       return el("option", { value, selected: value === now }, text);

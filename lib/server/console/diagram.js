@@ -59,6 +59,7 @@ function application_graph({ functions, triggers, links, queues }) {
     edge.count += link.Count;
     if (link.Kind in LINK_LABELS) edge.labels.add(LINK_LABELS[link.Kind]);
   }
+  for (const { name } of state.deleted) if (graph.nodes.has("lambda " + name)) graph.nodes.get("lambda " + name).note = "deleted";
   for (const q of queues) {
     const node = graph.nodes.get("sqs " + q.Name);
     if (node) node.note = plural(q.Messages, "message");
@@ -235,7 +236,7 @@ function node_box(node) {
     ];
   const box = el(
     f ? "a" : "div",
-    { className: "node" + (f?.Errors > 0 || stopped ? " failing" : ""), href: f && `#/${node.name}/invocations` },
+    { "data-key": node.key, className: "node" + (f?.Errors > 0 || stopped ? " failing" : ""), href: f && `#/${node.name}/invocations` },
     el("b", {}, node.short_name),
     small(counts ?? [node.label, node.note && ` · ${node.note}`]),
   );
@@ -306,7 +307,7 @@ async function application_view() {
     const [{ Triggers: triggers }, { Links: links }, { Queues: queues }, { Apis: apis }, { Urls: urls }] = await Promise.all(
       ["triggers", "links", "queues", "apis", "urls"].map((p) => get(own + p)),
     );
-    return { functions: state.functions, problems: state.problems, center: state.detail, triggers, links, queues, apis, urls };
+    return { functions: state.functions, deleted: state.deleted, problems: state.problems, center: state.detail, triggers, links, queues, apis, urls };
   };
   const routes = el("section", { ariaLabel: "Routes" });
   const picker = el("select", {
@@ -320,13 +321,11 @@ async function application_view() {
   const diagram = polled(el("div", { id: "diagram" }), load, (data) => {
     const all = application_graph(data),
       center = choose_center(all),
-      nodes = center ? neighborhood(center) : all,
-      scrolled = $(".scroll", routes)?.scrollTop ?? 0;
+      nodes = center ? neighborhood(center) : all;
     let n = 0;
     const parts = connected_parts(nodes).filter((part) => n + part.length <= NODE.most && (n += part.length));
     fill_picker(picker, center?.name ?? ALL);
     fill(routes, routes_table(data.triggers, data.apis, data.urls));
-    $(".scroll", routes)?.scrollTo(0, scrolled);
     fill(
       diagram,
       parts.map(draw_part),

@@ -5,8 +5,16 @@ const children = (list) => list.flat(5).filter((c) => c !== null && c !== undefi
 
 const is_field = (e) => /^(INPUT|TEXTAREA|SELECT)$/.test(e.nodeName);
 const value_name = (field) => (field.type === "checkbox" ? "checked" : "value");
-// A field's `initial` is the value that the page has given it. Any other value is a person's input.
-const is_edited = (field) => field[value_name(field)] !== field.initial;
+const value_of = (field) => field[value_name(field)];
+// A field's `given` is the newest value that the page has for it, and `initial` the one that it had before a person's input.
+const is_edited = (field) => value_of(field) !== field.initial;
+
+// A choice that has left its list stays selected, because the browser would select another one.
+function set_value(field, value) {
+  const is_gone = field.nodeName === "SELECT" && value !== "" && ![...field.options].some((option) => option.value === value);
+  if (is_gone) field.append(el("option", { value }, `${value} (deleted)`));
+  if (value_of(field) !== value) field[value_name(field)] = value;
+}
 
 // Creates an element. Texts become text nodes, so nothing that comes from a function or a user is ever read as HTML.
 function el(tag, props, ...list) {
@@ -17,7 +25,7 @@ function el(tag, props, ...list) {
     else e.setAttribute(name, value);
   }
   e.append(...children(list));
-  if (is_field(e)) e.initial = e[value_name(e)];
+  if (is_field(e)) e.initial = e.given = value_of(e);
   return e;
 }
 
@@ -47,12 +55,12 @@ function update_attributes(e, fresh) {
 
 // An edited field keeps its input, and the `initial` from which the person started.
 function update_field(field, fresh) {
-  const name = value_name(field);
-  const value = is_edited(field) ? field[name] : fresh[name];
-  if (value === fresh.initial || !is_edited(field)) field.initial = fresh.initial;
+  const value = value_of(is_edited(field) ? field : fresh);
+  if (value === fresh.given) field.initial = fresh.given;
+  field.given = fresh.given;
   update_attributes(field, fresh);
   fill(field, [...fresh.childNodes]);
-  if (field[name] !== value) field[name] = value;
+  set_value(field, value);
 }
 
 function update(node, fresh) {
@@ -63,7 +71,7 @@ function update(node, fresh) {
   }
   if (is_field(node)) return update_field(node, fresh);
   update_attributes(node, fresh);
-  fill(node, [...fresh.childNodes]);
+  if (!node.hasAttribute("data-lazy")) fill(node, [...fresh.childNodes]);
 }
 
 // Puts the nodes into `parent` in their order, and moves only those that are out of it.
@@ -81,7 +89,7 @@ function arrange(parent, nodes) {
 // input, and gets the new attributes and HANDLERS. Give each row of a list a `data-key`, so that it is never taken for another row.
 //
 // The new element is discarded if an old one stays. A handler must therefore find elements through `this` or $(), and not through a
-// variable. A message with the property `about` stays for as long as that element does.
+// variable. A message with the property `about` stays for as long as that element does. An element with `data-lazy` keeps its children.
 function fill(parent, ...list) {
   const wanted = children(list).map((c) => (c instanceof Node ? c : document.createTextNode(c)));
   const given = new Set(wanted);
@@ -110,4 +118,5 @@ const h2 = (...list) => el("h2", {}, ...list);
 const small = (...list) => el("small", {}, ...list);
 const line = (...list) => el("p", { className: "row" }, ...list);
 const quiet = (...list) => el("p", { className: "empty" }, ...list);
+const heading_row = (...titles) => keyed_tr("headings", titles.map((title) => el("th", {}, title)));
 const rows = (id, ...list) => el("div", { className: "scroll", "data-key": id }, el("table", { id, className: "list" }, ...list));

@@ -42,12 +42,12 @@ function operations_of(events) {
   return list;
 }
 
-// The answer of a person, in a window of its own: what is typed there stays while the page shows what is new.
+// Opens the dialog that completes a callback.
 function answer_callback(o) {
-  const text = el("textarea", { id: "result", value: "null", spellcheck: false, ariaLabel: "Result or error message" }),
+  const text = el("textarea", { id: "result", name: "result", value: "null", spellcheck: false, ariaLabel: "Result or error message" }),
     path = "/2025-12-01/durable-execution-callbacks/" + enc(o.callback);
   const give = (how, body) => async () => {
-    await ask("POST", path + how, body());
+    await submit_drafts(dialog, () => ask("POST", path + how, body()));
     dialog.close();
     await live();
   };
@@ -68,7 +68,7 @@ function answer_callback(o) {
       plain("Close", () => dialog.close()),
     ),
   );
-  document.body.append(dialog);
+  document.body.append(with_drafts(`callback ${o.callback}`, dialog));
   dialog.showModal();
 }
 
@@ -100,28 +100,26 @@ function bar_of(arn, o, from, to, depth) {
     : o.due
       ? `${o.is_again ? "failed, retry at" : "until"} ${instant(o.due)}`
       : "open";
-  const data = el("div", {}),
-    inside = o.inside;
-  const load = async () => {
-    const pages = o.events.slice(-9).map((n) => get(`${execution_path(arn)}/history?MaxItems=1&Marker=${n}`)),
-      found = (await Promise.all(pages)).map(({ Events: [e] }) => e[e.EventType + "Details"]);
+  const inside = o.inside;
+  const load = async (data) => {
+    const pages = o.events.slice(-9).map((n) => ask_text("GET", `${execution_path(arn)}/history?MaxItems=1&Marker=${n}`)),
+      found = (await Promise.all(pages)).map(read_exact).map(({ Events: [e] }) => e[e.EventType + "Details"]);
     const texts = found.flatMap((d) => [d?.Input, d?.Result, d?.Error]).flatMap((d) => (d?.Payload === undefined ? [] : [d.Payload]));
+    data.is_loaded = true;
     fill(
       data,
       texts.length === 0 && inside.length === 0 && quiet("This operation has no input or result."),
-      texts.map((t) => {
-        const pre = el("pre", { tabIndex: 0 });
-        show_text(pre, typeof t === "string" ? pretty(t) : JSON.stringify(t, null, 2));
-        return pre;
-      }),
+      texts.map((t) => payload_block(typeof t === "string" ? t : JSON.stringify(t))),
     );
   };
   return el(
     "details",
     {
       className: "operation",
-      ontoggle(e) {
-        if (e.target === this && this.open) attempt(data, load);
+      "data-key": o.id,
+      ontoggle() {
+        const data = $("[data-lazy]", this);
+        if (this.open && !data.is_loaded) attempt(data, load);
       },
     },
     el(
@@ -136,78 +134,78 @@ function bar_of(arn, o, from, to, depth) {
       ),
       small(o.kind, inside.length > 0 && ` of ${inside.length}`, o.attempt > 1 && `, attempt ${o.attempt}`, " · ", said),
     ),
-    data,
+    el("div", { "data-lazy": "", "data-key": o.events.length }), // a new event of the operation has it loaded again
     bars(arn, inside, from, to, depth + 1),
   );
 }
 
-function execution_detail(arn) {
-  const at = lively(el("section", { id: "execution", ariaLabel: "Execution" }), async () => {
-    const [x, events] = await Promise.all([get(execution_path(arn) + "?IncludeExecutionData=false"), history_of(arn)]),
-      all = operations_of(events),
-      from = x.StartTimestamp * 1000,
-      is_over = x.EndTimestamp !== undefined;
-    const change = (how) => async () => {
-      await ask("POST", execution_path(arn) + how);
-      await live();
-      await at.news();
-    };
-    // what has just gone wrong: the last turn, which is repeated, or all of it
-    const what = events.at(-1).EventType,
-      last = /InvocationC|Failed|Stopped/.test(what) && (await get(`${execution_path(arn)}/history?ReverseOrder=true&MaxItems=1`)).Events[0],
-      wrong = last?.[what + "Details"]?.Error?.Payload;
-    if (is_over) for (const o of all) if (o.is_open) Object.assign(o, { is_open: false, state: "left open", end: x.EndTimestamp * 1000 });
-    const to = is_over ? x.EndTimestamp * 1000 : Math.max(state.clock.now_ms, ...all.map((o) => o.due ?? 0));
-    fill(
-      at,
-      line(
-        el("b", { className: execution_tone(x.Status), id: "status" }, x.Status),
-        !arn.endsWith("/" + x.DurableExecutionName) && x.DurableExecutionName,
-        small(`${instant(from)} UTC, ${is_over ? "took" : "running for"} ${span((is_over ? to : state.clock.now_ms) - from)}`),
-        !is_over && [
-          x.Status === "RUNNING" ? button("Pause", change("/pause")) : button("Resume", change("/resume")),
-          careful("Stop", change("/stop")),
-        ],
-      ),
-      wrong && el("p", { className: "error" }, `${is_over ? "" : "The last invocation failed and will be retried: "}${[wrong.ErrorType, wrong.ErrorMessage].filter(Boolean).join(": ")}`),
-      all.filter((o) => o.is_open && o.callback).map((o) => line(el("span", {}, el("bdi", {}, o.name ?? "A callback"), " is waiting for a result"), button("Send result", () => answer_callback(o), { className: "answer" }))),
-      bars(
-        arn,
-        all.filter((o) => !o.parent),
-        from,
-        to,
-        0,
-      ),
-    );
-  });
-  return at;
+async function load_execution(arn) {
+  const execution = await get(execution_path(arn) + "?IncludeExecutionData=false");
+  const events = await history_of(arn); // afterwards, so that it is complete if the execution has ended
+  const last_type = events.at(-1).EventType;
+  const may_have_error = /InvocationC|Failed|Stopped/.test(last_type);
+  const last = may_have_error && (await get(`${execution_path(arn)}/history?ReverseOrder=true&MaxItems=1`)).Events[0];
+  const is_over = execution.EndTimestamp !== undefined;
+  return { execution, events, failure: last?.[last_type + "Details"]?.Error?.Payload, is_over, now: !is_over && state.clock.now_ms };
 }
 
-// For the view Events: executions of a function, and the one whose event is looked at. Nothing where there is none.
-async function executions(name, chosen) {
-  const { Executions: all } = await get(own + "executions?function=" + enc(name)),
-    id_of = (x) => x.DurableExecutionArn.split("/").at(-1),
-    one = all.find((x) => id_of(x) === chosen);
-  const detail = one && execution_detail(one.DurableExecutionArn);
-  await detail?.news();
+function execution_content(arn, { execution: x, events, failure, is_over }) {
+  const all = operations_of(events);
+  const from = x.StartTimestamp * 1000;
+  const change = (how) => action("POST", execution_path(arn) + how);
+  if (is_over) for (const o of all) if (o.is_open) Object.assign(o, { is_open: false, state: "left open", end: x.EndTimestamp * 1000 });
+  const to = is_over ? x.EndTimestamp * 1000 : Math.max(state.clock.now_ms, ...all.map((o) => o.due ?? 0));
+  const callback_line = (o) =>
+    el(
+      "p",
+      { className: "row", "data-key": o.callback },
+      el("span", {}, el("bdi", {}, o.name ?? "A callback"), " is waiting for a result"),
+      button("Send result", () => answer_callback(o), { className: "answer" }),
+    );
   return [
-    detail,
-    all.length > 0 && [
-      h2(plural(all.length, "execution")),
-      rows(
-        "executions",
-        tr(["Execution", "Status", "Started", ""].map((t) => el("th", {}, t))),
-        all
-          .slice(0, 100)
-          .map((x) =>
-            tr(
-              mono(el("a", { href: `#/${name}/events/${id_of(x)}` }, x.DurableExecutionName)),
-              el("td", { className: execution_tone(x.Status) }, x.Status),
-              td(instant(x.StartTimestamp * 1000)),
-              td(x.EndTimestamp && `took ${span((x.EndTimestamp - x.StartTimestamp) * 1000)}`),
-            ),
-          ),
-      ),
-    ],
+    line(
+      el("b", { className: execution_tone(x.Status), id: "status" }, x.Status),
+      !arn.endsWith("/" + x.DurableExecutionName) && x.DurableExecutionName,
+      small(`${instant(from)} UTC, ${is_over ? "took" : "running for"} ${span((is_over ? to : state.clock.now_ms) - from)}`),
+      !is_over && [
+        x.Status === "RUNNING" ? button("Pause", change("/pause")) : button("Resume", change("/resume")),
+        careful("Stop", change("/stop"), `Stop the execution ${x.DurableExecutionName}? It cannot be resumed.`),
+      ],
+    ),
+    failure && el("p", { className: "error" }, `${is_over ? "" : "The last invocation failed and will be retried: "}${[failure.ErrorType, failure.ErrorMessage].filter(Boolean).join(": ")}`),
+    all.filter((o) => o.is_open && o.callback).map(callback_line),
+    bars(arn, all.filter((o) => !o.parent), from, to, 0),
   ];
+}
+
+function execution_detail(arn) {
+  const section = el("section", { id: "execution", ariaLabel: "Execution" });
+  const show = (data) => {
+    fill(section, execution_content(arn, data));
+    for (const operation of section.querySelectorAll(".operation[open]")) operation.ontoggle();
+  };
+  return polled(section, () => (section.data?.is_over ? section.data : load_execution(arn)), show);
+}
+
+const EXECUTIONS_SHOWN = 100;
+const execution_id = (x) => x.DurableExecutionArn.split("/").at(-1);
+const load_executions = (name) => get(own + "executions?function=" + enc(name));
+
+// The executions of a function, for the Events view. It is empty for a function that has none.
+function executions_section(name) {
+  const row = (x) =>
+    keyed_tr(
+      x.DurableExecutionArn,
+      mono(el("a", { href: `#/${name}/events/${execution_id(x)}` }, x.DurableExecutionName)),
+      el("td", { className: execution_tone(x.Status) }, x.Status),
+      td(instant(x.StartTimestamp * 1000)),
+      td(x.EndTimestamp && `took ${span((x.EndTimestamp - x.StartTimestamp) * 1000)}`),
+    );
+  const content = ({ Executions: all, Total }) =>
+    Total > 0 && [
+      h2(plural(Total, "execution")),
+      rows("executions", heading_row("Execution", "Status", "Started", ""), all.slice(0, EXECUTIONS_SHOWN).map(row)),
+      first_only(EXECUTIONS_SHOWN, Total),
+    ];
+  return polled_section("Executions", () => load_executions(name), content);
 }

@@ -3,24 +3,6 @@
 
 const ALL = "@";
 
-// An element that asks for its data every second. It is redrawn only when the data changes, so that selected text stays selected.
-function polled(e, load, show) {
-  let shown,
-    newest = 0;
-  e.dataset.polled = "";
-  e.dataset.key = ++lively.count;
-  e.poll = async () => {
-    const mine = ++newest,
-      data = await load().catch((error) => ({ error: error.message })),
-      text = JSON.stringify(data);
-    if (mine !== newest || text === shown) return;
-    shown = text;
-    if (data.error) fill(e, el("p", { className: "error", role: "alert" }, data.error));
-    else await show(data);
-  };
-  return e;
-}
-
 const CAUSES = { destination: "Destination", "function-url": "Function URL", rerun: "Run again" };
 const STATUS_TONES = { success: "good", error: "bad", timeout: "bad", running: "warn" };
 const resource_name = (arn) =>
@@ -55,7 +37,8 @@ const request_link = (trace, id = "") => `#/${state.name}/invocations/${enc(trac
 const invocation_filter = { status: "", request: "" };
 
 function invocation_row(v) {
-  return tr(
+  return keyed_tr(
+    v.Id,
     td(el("a", { href: request_link(v.TraceId, v.Id) }, new Date(v.StartMs).toISOString().replace("T", " ").slice(0, 23))),
     mono(el("a", { href: request_link(v.TraceId, v.Id), tabIndex: -1, title: v.FunctionName }, short_function(v.FunctionName) + (v.Qualifier ? ":" + v.Qualifier : ""))),
     td(status_of(v)),
@@ -78,7 +61,7 @@ async function invocation_list() {
         all.length > 0 &&
           rows(
             "invocations",
-            tr(["Started (UTC)", "Function", "Result", "Cause", "Request ID", ""].map((t) => el("th", {}, t))),
+            heading_row("Started (UTC)", "Function", "Result", "Cause", "Request ID", ""),
             all.map(invocation_row),
           ),
         Total > all.length && quiet(`These are the newest ${all.length} of ${plural(Total, "invocation")} in the history.`),
@@ -107,34 +90,11 @@ async function invocation_list() {
 
 // ---- payloads and logs
 
-// The members whose strings often hold JSON: the body of an SQS message or an HTTP request or response, and the Message of SNS.
-const NESTED_MEMBER = /^"(body|Message|MessageBody|Detail)"$/;
-
-// Puts the objects and arrays in those strings in their place. It works on the text, for the same reason as `pretty`.
-function expanded(text, depth = 0) {
-  if (text.length > SHOWN || depth > 4 || read(text) === undefined) return text;
-  let previous = ["", ""];
-  return text.replace(/"(?:[^"\\]|\\.)*"|[^"\s]/g, (token) => {
-    const is_nested = token[0] === '"' && previous[1] === ":" && NESTED_MEMBER.test(previous[0]),
-      inner = is_nested ? JSON.parse(token) : "";
-    previous = [previous[1], token];
-    return /^\s*[{[]/.test(inner) && read(inner) !== undefined ? expanded(inner, depth + 1) : token;
-  });
-}
-
-// A function gets a body as a string, so the heading says when it is shown as JSON, and can turn that off.
-function show_payload(pre, text) {
-  const whole = expanded(text),
-    box = el("input", { type: "checkbox", checked: true, onchange: () => show_text(pre, pretty(box.checked ? whole : text)) });
-  box.onchange();
-  return whole !== text && el("label", {}, box, "Parse JSON in strings");
-}
-
-function payload_section(title, of, key, opened) {
-  const pre = el("pre", { tabIndex: 0, ariaLabel: title, "data-key": ++lively.count }),
-    toggle = key !== "Log" && show_payload(pre, of[key]);
-  if (key === "Log") show_log(pre, of[key], opened);
-  return el("section", {}, h2(title, of[key + "IsTruncated"] && small(` truncated; it has ${size(of[key + "Bytes"])}`), toggle), pre);
+// `key` names a payload of a history entry, which has its bytes in base64 if they are not UTF-8.
+function payload_section(entry, key) {
+  const original = entry[key + "Base64"] ? from_base64(entry[key + "Base64"]) : entry[key];
+  const note = entry[key + "IsTruncated"] && small(` truncated, also in the download; it has ${size(entry[key + "Bytes"])}`);
+  return nested_payload(key, original, note);
 }
 
 async function show_invocation(at, v) {
@@ -158,10 +118,10 @@ async function show_invocation(at, v) {
     el(
       "div",
       { className: "two" },
-      payload_section("Event", d, "Event"),
-      d.Response === undefined ? el("section", {}, h2("Response"), quiet("The function is still running.")) : payload_section("Response", d, "Response"),
+      payload_section(d, "Event"),
+      d.Response === undefined ? el("section", {}, h2("Response"), quiet("The function is still running.")) : payload_section(d, "Response"),
     ),
-    payload_section("Log", d, "Log", [...at.querySelectorAll(".json")].map((each) => each.open)),
+    el("section", {}, h2("Log", d.LogIsTruncated && small(` truncated; it has ${size(d.LogBytes)}`)), log_block(d.Log)),
   );
 }
 
@@ -262,11 +222,11 @@ function depths_of(moments) {
 }
 
 function moment_row(m) {
-  if (m.Step && !m.Message) return el("div", { className: "moment" });
-  const row = el("details", {}, el("summary", { className: "moment" }), el("div", { className: "payloads" }));
+  if (m.Step && !m.Message) return el("div", { className: "moment", "data-key": m.Id });
+  const row = el("details", { "data-key": m.Id }, el("summary", { className: "moment" }), el("div", { className: "payloads" }));
   row.load = () => row.open && !m.Step && show_invocation(row.lastChild, m);
   row.ontoggle = row.load;
-  if (m.Step) fill(row.lastChild, payload_section("Message", m, "Message"));
+  if (m.Step) fill(row.lastChild, payload_section(m, "Message"));
   return row;
 }
 
@@ -295,8 +255,7 @@ async function request_view(trace, selected) {
       fill($("summary", row) ?? row, cells);
       return row;
     });
-    for (const stale of [...timeline.children].filter((row) => !list.includes(row))) stale.remove();
-    list.forEach((row, i) => timeline.children[i] === row || timeline.insertBefore(row, timeline.children[i]));
+    fill(timeline, list);
     await Promise.all(list.map((row) => row.load?.()));
   });
   await timeline.poll();

@@ -8,25 +8,26 @@ const LOG_PREFIX = /^(?:\[([A-Z]+)\]\t)?\d{4}-[\d-]+T[\d:.]+Z\t[^\t]*\t(?:([A-Z]
 function log_line(text) {
   const [prefix = "", python_level, node_level] = LOG_PREFIX.exec(text) ?? [],
     json = text.slice(prefix.length).trim(),
-    record = json.startsWith("{") ? read(json) : undefined;
+    record = json.startsWith("{") && read(json) && read_exact(json);
   if (!record) return text + "\n";
   const given = record.level ?? record.levelname ?? record.severity ?? python_level ?? node_level,
     name = typeof given === "number" ? PINO_LEVELS[given] : given,
     level = typeof name === "string" ? name.toUpperCase() : "",
     message = record.message ?? record.msg ?? record.errorMessage ?? (record.record && record.type) ?? json;
-  const details = el(
+  function ontoggle() {
+    if (!this.lastChild.hasChildNodes()) this.lastChild.append(prefix, pretty(json));
+  }
+  return el(
     "details",
-    { className: "json" },
+    { className: "json", ontoggle },
     el("summary", {}, level && el("b", { className: LEVEL_TONES[level] }, level + " "), typeof message === "string" ? message : JSON.stringify(message)),
+    el("div", { "data-lazy": "" }),
   );
-  details.ontoggle = () => details.children.length === 1 && details.append(el("div", {}, prefix, pretty(json)));
-  return details;
 }
 
-// Lines that were expanded stay expanded when a running function adds to its log; `opened` has their positions.
-function show_log(pre, text, opened = []) {
-  if (text.length > SHOWN) return show_text(pre, text);
-  pre.replaceChildren();
-  for (const each of text.replace(/\n$/, "").split("\n")) pre.append(log_line(each));
-  opened.forEach((is_open, i) => is_open && pre.children[i] && (pre.children[i].open = true));
+function log_block(text, props) {
+  const pre = el("pre", { tabIndex: 0, ariaLabel: "Log", ...props });
+  if (text.length > SHOWN) show_text(pre, text);
+  else fill(pre, text.replace(/\n$/, "").split("\n").map(log_line));
+  return pre;
 }

@@ -16,26 +16,29 @@ const PAGES = {
   invocations: ["Invocations", invocations_view],
 };
 
-async function qualifiers(name) {
-  const path = lambda + enc(name),
-    [{ Versions }, { Aliases }] = await Promise.all([get(path + "/versions"), get(path + "/aliases")]);
-  return [...Versions.map((v) => v.Version), ...Aliases.map((a) => a.Name)];
-}
-
 // ---- functions, on the left
 
-async function functions() {
+async function load_functions() {
   const all = [];
   for (let n = 1000; n === 1000; n = state.place.Functions.length) {
     state.place = await get(own + "functions" + (all.length ? "?after=" + enc(all.at(-1).FunctionName) : ""));
     all.push(...state.place.Functions);
   }
-  state.functions = all.sort((a, b) => is_cdk_helper(a.FunctionName) - is_cdk_helper(b.FunctionName));
-  state.labels = short_names(all.map((f) => f.FunctionName), NAME_WIDTH.list, 2);
-  list_functions();
-  const sum = (key) => all.reduce((n, f) => n + f[key], 0);
-  $("#sums").textContent =
-    `${plural(sum("Invocations"), "invocation")} · ${plural(sum("Errors"), "error")} · ${plural(sum("Throttles"), "throttle")} · ${sum("Waiting")} waiting`;
+  all.sort((a, b) => is_cdk_helper(a.FunctionName) - is_cdk_helper(b.FunctionName));
+  const names = all.map((f) => f.FunctionName);
+  const has_new_names = names.join() !== state.functions.map((f) => f.FunctionName).join();
+  if (has_new_names) state.labels = short_names(names, NAME_WIDTH.list, 2);
+  if (has_new_names || is_deleted_list_due()) await load_deleted(names);
+  state.functions = all;
+}
+
+const find_function = (name) => state.functions.find((f) => f.FunctionName === name);
+const is_from_template = (name) => Boolean(state.server.HasTemplate && find_function(name)?.IsFromTemplate);
+
+function show_sums() {
+  const sum = (key) => state.functions.reduce((n, f) => n + f[key], 0);
+  const sums = [plural(sum("Invocations"), "invocation"), plural(sum("Errors"), "error"), plural(sum("Throttles"), "throttle"), `${sum("Waiting")} waiting`];
+  fill($("#sums"), sums.join(" · "));
 }
 
 const LISTED = 1000;
@@ -45,8 +48,8 @@ function list_functions() {
   const found = wanted
     ? all.filter((f) => f.FunctionName.toLowerCase().includes(wanted) || f.Description.toLowerCase().includes(wanted))
     : all;
-  $("#found").textContent =
-    all.length === 0 ? "No functions yet." : wanted ? `${found.length} of ${all.length}` : plural(all.length, "function");
+  const count = wanted ? `${found.length} of ${all.length}` : plural(all.length, "function");
+  fill($("#found"), all.length === 0 ? "No functions yet." : count);
   const current = Math.max(
     0,
     found.findIndex((f) => f.FunctionName === state.name),
@@ -56,7 +59,7 @@ function list_functions() {
     found.slice(0, LISTED).map((f, i) =>
       el(
         "li",
-        {},
+        { "data-key": f.FunctionName },
         el(
           "a",
           {
@@ -74,54 +77,46 @@ function list_functions() {
       ),
     ),
     found.length > LISTED && el("li", { className: "empty" }, `… and ${found.length - LISTED} more; use the search field to find them`),
+    state.deleted.filter(({ name }) => name.toLowerCase().includes(wanted)).slice(0, LISTED).map(deleted_item),
   );
 }
 
 // ---- one of them: its line, and a view
 
-// Where the results of a function go, as [word, ARN] …, and its description.
-async function ends_of(name) {
-  const [{ FunctionEventInvokeConfigs: configs }, config] = await Promise.all([
-    get(async_path(name, "/list")),
-    get(lambda + enc(name) + "/configuration"),
-  ]);
-  const to = configs.find((c) => c.FunctionArn.endsWith("$LATEST"))?.DestinationConfig ?? {};
-  const ends = [
-    ["on success", to.OnSuccess?.Destination],
-    ["on failure", to.OnFailure?.Destination],
-    ["dead-letter queue", config.DeadLetterConfig?.TargetArn],
-  ];
-  return [ends.filter((e) => e[1]), config.Description];
-}
-
-// What invokes it, the function, and where its results go.
-async function flow_of(name) {
-  const [{ Triggers: all }, [ends, about]] = await Promise.all([get(own + "triggers?FunctionName=" + enc(name)), ends_of(name)]);
+// The triggers of a function, the function, and its destinations.
+function flow_of(name, { triggers, destinations, description }) {
   const link = (view, content, title) => el("a", { href: `#/${name}/${view}`, title }, content);
-  const triggers = all.slice(0, 3).map((t) => link("triggers", `${label_of(t.Kind)} ${cut_middle(source_of(t), NAME_WIDTH.list)}`, t.SourceArn));
+  const qualified = (qualifier) => (qualifier ? ` (${qualifier})` : "");
+  const trigger_link = (t) => link("triggers", `${label_of(t.Kind)} ${cut_middle(source_of(t), NAME_WIDTH.list)}${qualified(qualifier_of(t))}`, t.SourceArn);
+  const destination_link = ({ label, qualifier, arn }) =>
+    link(arn.includes(":sqs:") ? "events" : "settings", `${label}${qualified(qualifier)}: ${cut_middle(short_arn(arn), NAME_WIDTH.list)}`, arn);
   return [
-    el("p", { id: "about" }, about),
+    el("p", { id: "about" }, description),
     el(
       "ul",
       { className: "flow", ariaLabel: "Triggers, function, destinations" },
       el(
         "li",
         {},
-        all.length === 0 && link("triggers", "add a trigger"),
-        triggers,
-        all.length > 3 && link("triggers", `${all.length - 3} more`),
+        triggers.length === 0 && link("triggers", "add a trigger"),
+        triggers.slice(0, 3).map(trigger_link),
+        triggers.length > 3 && link("triggers", `${triggers.length - 3} more`),
       ),
       el("li", {}, el("b", { title: name }, short_function(name))),
-      el(
-        "li",
-        {},
-        ends.length === 0 && link("settings", "add a destination"),
-        ends.map(([word, arn]) => link(arn.includes(":sqs:") ? "events" : "settings", `${word}: ${cut_middle(short_arn(arn), NAME_WIDTH.list)}`, arn)),
-      ),
+      el("li", {}, destinations.length === 0 && link("settings", "add a destination"), destinations.map(destination_link)),
     ),
   ];
 }
-const head = async () => fill($("#head"), await flow_of(state.name));
+
+async function function_head(name) {
+  const head = el("div", { id: "head" });
+  const load = async () => {
+    const [triggers, destinations] = await Promise.all([load_triggers(name), load_destinations(name)]);
+    return { triggers, destinations, description: find_function(name)?.Description };
+  };
+  await polled(head, load, (data) => fill(head, flow_of(name, data))).poll();
+  return head;
+}
 
 const keys_form = () =>
   form(
@@ -132,53 +127,65 @@ const keys_form = () =>
     "Sign in",
     async (f) => {
       state.keys = [f.id.value.trim(), f.secret.value.trim()];
+      await get(configuration_path(state.name)); // a wrong key leaves the form as it is
       sessionStorage.setItem("keys", JSON.stringify(state.keys));
       await draw();
     },
   );
 
-let drawn = 0;
+const error_line = (error) => el("p", { className: "error", role: "alert" }, error.message);
+const view_box = (...content) => el("div", { id: "view", "data-key": unique_key() }, content);
+
+// With --auth sigv4, only the admin routes respond before the person has signed in. The Invocations view needs no others.
+async function function_page(name, view) {
+  const tabs = Object.entries(VIEWS).map(([each, [label]], i) =>
+    el("a", { href: `#/${name}/${each}`, "aria-current": each === view ? "page" : undefined, title: `Shortcut: ${i + 1}` }, label),
+  );
+  const head = await function_head(name);
+  const is_refused = head.failure?.status === 403;
+  const content = is_refused && view !== "invocations" ? [error_line(head.failure), keys_form()] : await VIEWS[view][1]();
+  return [el("h1", {}, name), !is_refused && head, problems_section(name), el("nav", { className: "tabs", ariaLabel: "Views" }, tabs), view_box(content)];
+}
+
+// The kind of page that the address stands for. It changes when a function is created or deleted.
+function page_kind() {
+  if (state.name === ALL) return "overview";
+  if (state.name === "+") return "new";
+  if (state.name === "") return state.functions.length === 0 ? "new" : "start";
+  return find_function(state.name) ? "function" : "missing";
+}
+
+async function page_content(kind, name, view) {
+  if (kind === "overview") return [el("h1", {}, PAGES[view][0]), view_box(await PAGES[view][1]())];
+  if (kind === "new") return view_box(new_view());
+  if (kind === "start") return quiet("Select a function on the left, or press / to search by name.");
+  if (kind === "missing") return [el("h1", {}, name), view_box(await deleted_view(name))];
+  return function_page(name, view);
+}
+
+// Builds the page for the address. From then on, its polled elements update themselves in place.
+let drawn = {};
 async function draw() {
-  const mine = ++drawn,
-    main = $("#main"),
-    name = state.name;
+  const { name, view } = state;
+  const mine = (drawn = { kind: page_kind() });
   document.body.classList.toggle("inside", name !== "");
-  document.title = (name ? (name === ALL ? PAGES[state.view][0] : name) + " · " : "") + "lambdainvoked";
+  document.title = (name ? (name === ALL ? PAGES[view][0] : name) + " · " : "") + "lambdainvoked";
   list_functions();
-  for (const a of $("#pages").children) a.ariaCurrent = a.hash === `#/${name}/${state.view}` ? "page" : null;
-  if (name === ALL) {
-    const [title, view] = PAGES[state.view],
-      content = await view();
-    if (mine === drawn) fill(main, el("a", { id: "back", href: "#/" }, "‹ Functions"), el("h1", {}, title), el("div", { id: "view", "data-key": mine }, content));
-    return;
-  }
-  if (name === "+" || state.functions.length === 0)
-    return fill(main, el("a", { id: "back", href: "#/" }, "‹ Functions"), el("div", { id: "view", "data-key": mine }, new_view()));
-  if (!name) return fill(main, quiet("Select a function on the left, or press / to search by name."));
-  const tabs = Object.entries(VIEWS).map(([view, [label]], i) =>
-    el("a", { href: `#/${name}/${view}`, "aria-current": view === state.view ? "page" : undefined, title: `Shortcut: ${i + 1}` }, label),
-  );
-  const [flow, content] = await Promise.all([
-    flow_of(name).catch(() => []),
-    VIEWS[state.view][1]().catch((e) => [el("p", { className: "error", role: "alert" }, e.message), e.status === 403 && keys_form()]),
-  ]);
-  if (mine !== drawn) return; // another one was chosen meanwhile
-  fill(
-    main,
-    el("a", { id: "back", href: "#/" }, "‹ Functions"),
-    el("h1", {}, name),
-    el("div", { id: "head" }, flow),
-    problems_section(name),
-    el("nav", { className: "tabs", ariaLabel: "Views" }, tabs),
-    el("div", { id: "view", "data-key": mine }, content),
-  );
+  for (const a of $("#pages").children) a.ariaCurrent = a.hash === `#/${name}/${view}` ? "page" : null;
+  const content = await page_content(mine.kind, name, view).catch((error) => {
+    mine.kind = "failed"; // so the next poll tries again
+    return error_line(error);
+  });
+  if (mine !== drawn) return;
+  clear_messages($("#main"));
+  fill($("#main"), el("a", { id: "back", href: "#/" }, "‹ Functions"), content);
 }
 
 function go() {
   const [, name = "", view = "", detail = "", item = ""] = location.hash.split("/"),
     same = name === state.name && view === state.view;
   state.name = name;
-  state.view = name === ALL ? (view in PAGES ? view : "application") : view in VIEWS ? view : "test";
+  state.view = name === ALL ? (Object.hasOwn(PAGES, view) ? view : "application") : Object.hasOwn(VIEWS, view) ? view : "test";
   state.detail = detail;
   state.item = item;
   if (!same) $("#main").scrollTop = 0;
@@ -188,36 +195,29 @@ function go() {
   return drawing;
 }
 
-// ---- the clock and its hand
+// ---- the clock
 
-async function clock() {
-  const c = (state.clock = await get(own + "clock")),
-    due = c.next_deadline_ns === null ? null : Math.max(0, Math.ceil((c.next_deadline_ns - c.monotonic_ns) / 1e6));
-  fill($("#clock"), el("b", {}, instant(c.now_ms)), " UTC");
-  $("#due").textContent = due === null ? "No timers pending" : `Next timer ${due ? `in ${span(due)}` : "now"}`;
-  if (!c.virtual) return;
-  if (!$("#hands").children.length) {
-    fill(
-      $("#hands"),
-      [
-        ["next", "Skip to next timer"],
-        ["minute", "+1 min", 6e4],
-        ["hour", "+1 h", 36e5],
-        ["day", "+1 day", 864e5],
-      ].map(([id, word, ms]) =>
-        button(
-          word,
-          async () => {
-            await ask("POST", own + "clock", { advance_ms: ms ?? Math.max(1, state.clock.due) });
-            await live();
-          },
-          { id, title: ms ? undefined : "Shortcut: n" },
-        ),
-      ),
-    );
-  }
-  c.due = due;
-  $("#next").disabled = due === null;
+const ADVANCES = [
+  ["minute", "+1 min", 6e4],
+  ["hour", "+1 h", 36e5],
+  ["day", "+1 day", 864e5],
+];
+
+function show_clock() {
+  const { now_ms, next_deadline_ns, monotonic_ns, virtual } = state.clock;
+  const has_timer = next_deadline_ns !== null;
+  const due_ms = Math.max(0, Math.ceil((next_deadline_ns - monotonic_ns) / 1e6));
+  const advance = (advance_ms) => action("POST", own + "clock", { advance_ms });
+  const when = due_ms > 0 ? `in ${span(due_ms)}` : "now";
+  fill($("#clock"), el("b", {}, instant(now_ms)), " UTC");
+  fill($("#due"), has_timer ? `Next timer ${when}` : "No timers pending");
+  fill(
+    $("#hands"),
+    virtual && [
+      button("Skip to next timer", advance(Math.max(1, due_ms)), { id: "next", title: "Shortcut: n", disabled: !has_timer }),
+      ADVANCES.map(([id, label, ms]) => button(label, advance(ms), { id })),
+    ],
+  );
 }
 
 // ---- the journal
@@ -230,9 +230,8 @@ function list_journal() {
       .filter((l) => all || l.fn.split(":")[0] === state.name)
       .slice(0, 200)
       .map((l) =>
-        el(
-          "tr",
-          {},
+        keyed_tr(
+          l.seq,
           el("td", { className: "mute" }, instant(Date.parse(l.at))),
           el("td", { title: l.fn }, short_function(l.fn)),
           td(l.step),
@@ -243,51 +242,66 @@ function list_journal() {
   );
 }
 
-// What is new. The newest line that is known is asked for again: if it is not there, the host has begun anew.
-async function journal() {
-  const newest = state.journal[0],
-    from = newest ? newest.seq - 1 : 0;
-  let lines = (await (await send("GET", own + "journal?since=" + from)).text())
-    .split("\n")
-    .filter(Boolean)
-    .map((l) => JSON.parse(l));
+// Adds the new lines. It asks for the newest known line again, because that line is gone after a restart of the server.
+async function load_journal() {
+  const newest = state.journal[0];
+  const text = await ask_text("GET", own + "journal?since=" + (newest ? newest.seq - 1 : 0));
+  const lines = text.split("\n").filter(Boolean).map(read);
   if (newest && (lines[0]?.seq !== newest.seq || lines[0].at !== newest.at || lines[0].id !== newest.id)) {
     state.journal = [];
-    return journal();
+    return load_journal();
   }
-  if (newest) lines = lines.slice(1);
+  if (newest) lines.shift();
   state.journal = [...lines.reverse(), ...state.journal].slice(0, 1024);
-  return lines.length > 0;
 }
 
-// Look what is new, one look after the other. While a button is held down nothing moves away under the pointer.
-let turn = Promise.resolve(),
-  n_looks = 0,
-  is_stale = true,
-  is_held = false;
-const live = () => {
-  n_looks++;
-  return (turn = turn.then(look).finally(() => n_looks--));
-};
-async function look() {
+// ---- polling
+
+// Updates the whole page. Updates run one at a time, so an older response never replaces a newer one.
+let last_update = Promise.resolve();
+let n_updates = 0;
+function live() {
+  n_updates++;
+  last_update = last_update.then(update_page).finally(() => n_updates--);
+  return last_update;
+}
+
+// Returns the job of a button that sends one request. The page is also updated after a refusal, which often means that it was outdated.
+const action = (method, path, body) => () => ask(method, path, body).finally(live);
+
+let listed;
+async function update_frame() {
+  state.kinds ??= await get(own + "trigger-kinds");
+  [state.clock, state.server, state.problems] = await Promise.all(["clock", "apis", "problems"].map((path) => get(own + path)));
+  await Promise.all([load_journal(), load_functions()]);
+  show_clock();
+  const lists = JSON.stringify([state.functions, state.deleted, state.problems, state.journal[0]]);
+  if (lists === listed) return;
+  listed = lists;
+  show_sums();
+  list_functions();
+  list_journal();
+}
+
+// The address is followed only once the functions are known.
+function start() {
+  if (!location.hash && state.functions.length && innerWidth > 760) history.replaceState(null, "", `#/${ALL}/application`);
+  addEventListener("hashchange", go);
+  return go();
+}
+
+async function update_page() {
   try {
-    await clock();
-    is_stale = (await journal()) || is_stale;
-    is_stale = (await load_problems()) || is_stale;
+    await update_frame();
     $("#gone").hidden = true;
-    if (!is_held) for (const e of document.querySelectorAll("[data-polled]")) await e.poll();
-    if (!is_stale || is_held) return;
-    is_stale = false;
-    list_journal();
-    await functions();
-    for (const e of document.querySelectorAll("[data-live]")) await e.news();
+    if (!drawn.kind) await start();
+    else if (drawn.kind !== page_kind()) await draw();
+    else await Promise.all([...document.querySelectorAll("[data-polled]")].map((e) => e.poll()));
   } catch (e) {
-    $("#gone").textContent = `${e.message} Retrying every second.`;
+    fill($("#gone"), `${e.message} The page may be outdated. Retrying every second.`);
     $("#gone").hidden = false;
   }
 }
-addEventListener("pointerdown", () => (is_held = true), true);
-for (const name of ["pointerup", "pointercancel"]) addEventListener(name, () => (is_held = false), true);
 
 // ---- keys
 
@@ -299,6 +313,7 @@ const KEYS = [
   ["i", "Show the invocations of all functions"],
   ["Ctrl Enter", "Invoke the function, or submit the form"],
   ["n", "Advance the virtual clock to the next timer"],
+  ["Tab", "Indent, in an editor for code or JSON"],
   ["Esc", "Leave the input field"],
   ["?", "Show these shortcuts"],
 ];
@@ -315,18 +330,29 @@ function keys() {
   );
   d.showModal();
 }
+
+// The main button that is nearest to the focus. Outside a form, it is that of the view only if the view has no other.
+function main_button_for(focused) {
+  const limit = $("dialog[open]") ?? $("#view");
+  for (let at = limit?.contains(focused) ? focused : limit; at && limit.contains(at); at = at.parentNode) {
+    const found = at.querySelectorAll("button.main");
+    if (found.length > 0) return found.length === 1 ? found[0] : null;
+  }
+  return null;
+}
+
 document.addEventListener("keydown", (e) => {
   const at = e.target,
     links = [...document.querySelectorAll("#functions a")],
     names = Object.keys(VIEWS);
   if (e.key === "Enter" && (e.ctrlKey || e.metaKey))
-    (at.closest("form, section, #view") ?? $("#view"))?.querySelector("button.main")?.click();
+    main_button_for(at)?.click();
   else if (e.key === "Escape" && is_field(at)) at.blur();
   else if ((e.key === "ArrowDown" || e.key === "ArrowUp") && (at.id === "find" || links.includes(at))) {
     const next = links[links.indexOf(at) + (e.key === "ArrowDown" ? 1 : -1)];
     (next ?? (e.key === "ArrowUp" ? $("#find") : at)).focus();
   } else if (e.key === "Enter" && at.id === "find") links[0]?.click();
-  else if (is_field(at) || e.ctrlKey || e.metaKey || e.altKey || $("dialog[open]")) return;
+  else if (is_field(at) || e.ctrlKey || e.metaKey || e.altKey || e.repeat || $("dialog[open]")) return;
   else if (e.key === "/") $("#find").focus();
   else if (e.key === "?") keys();
   else if (e.key === "n") $("#next")?.click();
@@ -341,10 +367,5 @@ $("#help").onclick = keys;
 $("#find").oninput = list_functions;
 $("#all").onchange = list_journal;
 $("#fold").onclick = () => ($("#fold").ariaExpanded = String(document.body.classList.toggle("journal")));
-(async () => {
-  [state.kinds, { AllowsCode: state.allows_code }] = await Promise.all([get(own + "trigger-kinds"), get(own + "apis"), live()]);
-  if (!location.hash && state.functions.length && innerWidth > 760) history.replaceState(null, "", `#/${ALL}/application`);
-  addEventListener("hashchange", go); // not before it is known which functions there are
-  await go();
-  setInterval(() => document.hidden || n_looks > 0 || live(), 1000);
-})();
+live();
+setInterval(() => document.hidden || n_updates > 0 || live(), 1000);

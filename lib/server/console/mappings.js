@@ -1,5 +1,5 @@
-// mappings.js - event source mappings in the Triggers view: it turns the form into a CreateEventSourceMapping request, and has the actions
-// on a mapping.
+// mappings.js - event source mappings in the Triggers view: it turns the form into a CreateEventSourceMapping request, and shows the
+// progress of a mapping.
 
 const mappings = "/2015-03-31/event-source-mappings";
 const MEMBERS = {
@@ -27,7 +27,7 @@ function seconds_of(text) {
 }
 
 // values: the result of read_fields. fields: the form's elements.
-function mapping_body(kind, values, fields) {
+function mapping_body(function_name, kind, values, fields) {
   const said = Object.fromEntries(Object.entries(values).map(([name, json]) => [name, read(json)]));
   const access = [
     said.secret && { Type: said.auth ?? (kind.kind === "msk" ? "SASL_SCRAM_512_AUTH" : "BASIC_AUTH"), URI: said.secret },
@@ -37,7 +37,7 @@ function mapping_body(kind, values, fields) {
   const group = some({ ConsumerGroupId: said.consumerGroup });
   if (fields.startingPosition) said.startingPosition ??= fields.startingPosition.value; // AWS has no default for it
   return JSON.stringify({
-    FunctionName: said.qualifier ? `${state.name}:${said.qualifier}` : state.name,
+    FunctionName: said.qualifier ? `${function_name}:${said.qualifier}` : function_name,
     EventSourceArn: said[SOURCES[kind.kind]],
     ...Object.fromEntries(Object.entries(MEMBERS).map(([name, member]) => [member, said[name]])),
     StartingPositionTimestamp: said.timestamp && seconds_of(said.timestamp),
@@ -56,11 +56,11 @@ function mapping_body(kind, values, fields) {
   });
 }
 
-function mapping_help(kind, body) {
+function mapping_help(function_name, kind, body) {
   const command = `aws lambda create-event-source-mapping --endpoint-url ${location.origin} --cli-input-json '${body.replaceAll("'", "'\\''")}'`;
   return [
     h2("Preview"),
-    el("p", {}, `An event source mapping will poll ${kind.label} and invoke ${state.name} with batches of records.`),
+    el("p", {}, `An event source mapping will poll ${kind.label} and invoke ${function_name} with batches of records.`),
     h2("Equivalent command"),
     el("pre", { id: "command" }, command),
     copy(() => command),
@@ -76,19 +76,4 @@ function partition_line(p) {
     p.Stalled && el("b", { className: "bad" }, " stalled"),
     p.Error && el("small", { className: "bad" }, ` (failed attempts: ${p.Attempts}) ${p.Error}`),
   );
-}
-
-function mapping_actions(t) {
-  const path = `${mappings}/${t.Id}`,
-    is_on = t.State === "ENABLED";
-  return [
-    plain(is_on ? "Disable" : "Enable", async () => {
-      await ask("PUT", path, { Enabled: !is_on });
-      await draw();
-    }),
-    careful("Remove", async () => {
-      await ask("DELETE", path);
-      await draw();
-    }),
-  ];
 }

@@ -4,7 +4,7 @@ function permissions_section() {
   const details = el("details", { ariaLabel: "Permissions", hidden: true });
   const show = ({ Text, Unjudged, Allowed, NotAllowed, IsEnforced }) => {
     details.hidden = !IsEnforced && Allowed + NotAllowed + Unjudged.length === 0;
-    const to_row = ({ Subject, Count, Reason }) => tr(mono(Subject), td(Count > 0 && plural(Count, "call")), td(Reason));
+    const to_row = ({ Subject, Count, Reason }) => keyed_tr(Subject + Reason, mono(Subject), td(Count > 0 && plural(Count, "call")), td(Reason));
     fill(
       details,
       el("summary", { className: Unjudged.length > 0 ? "warn" : "" }, Text.split("\n")[0]),

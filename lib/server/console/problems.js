@@ -2,13 +2,6 @@
 
 const PROBLEMS_SHOWN = 300;
 
-// A save can change the problems without a line in the journal, so they are polled. Returns whether they have changed.
-async function load_problems() {
-  const before = state.problems;
-  state.problems = await get(own + "problems");
-  return JSON.stringify(before) !== JSON.stringify(state.problems);
-}
-
 const is_stopped = (name) => Object.hasOwn(state.problems?.Stopped ?? {}, name);
 const problems_of = (name) => (is_stopped(name) ? state.problems.Problems.filter((p) => p.Resource === state.problems.Stopped[name]) : []);
 const stopped_mark = (name) =>

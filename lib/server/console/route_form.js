@@ -4,7 +4,6 @@
 // cross-origin request, and needs neither CORS headers from the API nor an exception in the console's Content-Security-Policy.
 
 const METHODS = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS"];
-const route_drafts = new Map(); // the last request to each route
 
 // A browser drops the headers that it keeps for itself without a word, so they are looked for in a request that is not sent.
 function read_headers(text) {
@@ -33,18 +32,16 @@ async function send_to_route(prefix, { method, path, headers, body }) {
     options = { method, headers: read_headers(headers), body: body ? utf8(body) : undefined, credentials: "omit", redirect: "manual", cache: "no-store" };
   if (body && (method === "GET" || method === "HEAD")) throw new Error(`A browser cannot send a body with ${method}.`);
   const began = performance.now(),
-    response = await fetch(url, options).catch(() => Promise.reject(new Error("The server is not responding. Is lambdainvoked still running?")));
-  return { response, text: await response.text(), ms: performance.now() - began };
+    response = await fetch(url, options).catch(() => Promise.reject(offline_error()));
+  return { response, bytes: new Uint8Array(await response.arrayBuffer()), ms: performance.now() - began };
 }
 
-function route_response({ response, text, ms }) {
+function route_response({ response, bytes, ms }) {
   if (response.type === "opaqueredirect") return quiet("The route has responded with a redirect, which a browser hides. Invocations has the function's response.");
-  const pre = el("pre", { tabIndex: 0, ariaLabel: "Response body" }),
-    tone = { 4: "warn", 5: "bad" }[Math.floor(response.status / 100)] ?? "good";
-  show_text(pre, pretty(text));
+  const tone = { 4: "warn", 5: "bad" }[Math.floor(response.status / 100)] ?? "good";
   return [
-    line(el("b", { className: tone }, `HTTP ${response.status}`), small(span(ms))),
-    text !== "" && pre,
+    line(el("b", { className: tone }, `HTTP ${response.status}`), small(span(ms)), bytes.length > 0 && download_button("Response", bytes)),
+    bytes.length > 0 && payload_block(bytes, { ariaLabel: "Response body" }),
     el("details", {}, el("summary", {}, "Response headers"), el("pre", {}, [...response.headers].map((header) => header.join(": ")).join("\n"))),
   ];
 }
@@ -55,13 +52,13 @@ function place_token(controls, source, token) {
   if (!name) throw new Error(`The authorizer reads its token from ${source}, which a request cannot set.`);
   if (place === "header") {
     const others = controls.headers.value.split("\n").filter((each) => each.trim() && each.split(":")[0].trim().toLowerCase() !== name.toLowerCase());
-    controls.headers.value = [...others, `${name}: ${token}`].join("\n");
+    type_into(controls.headers, [...others, `${name}: ${token}`].join("\n"));
     return;
   }
   const [path, query] = controls.path.value.split(/\?(.*)/),
     parameters = new URLSearchParams(query);
   parameters.set(name, token);
-  controls.path.value = `${path}?${parameters}`;
+  type_into(controls.path, `${path}?${parameters}`);
 }
 
 // The field of a route with a JWT or Cognito authorizer. Its button does what `lambdainvoke token` does.
@@ -70,9 +67,9 @@ function token_field(trigger) {
     route = trigger.Kind === "apigw-rest" ? route_of(trigger).join(" ") : routeKey,
     claims = el("input", { name: "claims", value: '{"email": "user@example.com"}', className: "mono", ariaLabel: "Claims", size: 40, spellcheck: false });
   const add = async () => {
-    const given = read(claims.value || "{}");
-    if (given === undefined) throw new Error('The claims must be JSON, such as {"sub": "ada"}.');
-    const { Token } = await ask("POST", "/_lambdainvoke/token", { ApiId: apiId, Route: route, Claims: given });
+    const given = claims.value || "{}";
+    if (read(given) === undefined) throw new Error('The claims must be JSON, such as {"sub": "ada"}.');
+    const { Token } = await ask("POST", "/_lambdainvoke/token", { ApiId: apiId, Route: route, Claims: read_exact(given) });
     place_token(claims.form.elements, jwt.identitySource, Token);
   };
   return ["Claims", el("div", {}, line(claims, button("Add token", add, { name: "token" }))), "This route needs a token. The server adds the issuer, audience and scopes"];
@@ -83,19 +80,17 @@ function open_route_form({ method, route, prefix, path, name, trigger }) {
   const key = `${method} ${prefix}${route}`,
     has_body = /^(POST|PUT|PATCH|ANY)$/.test(method),
     first = { method: method === "ANY" ? "POST" : method, path, headers: has_body ? "Content-Type: application/json" : "", body: has_body ? "{}" : "" },
-    draft = route_drafts.get(key) ?? first,
     dialog = $("#route"),
     result = el("section", { ariaLabel: "Response" });
   const fields = [
-    ["Method", choice("method", METHODS, draft.method)],
-    ["Path", el("input", { name: "path", value: draft.path, className: "mono", spellcheck: false }), "With the query string, and without the stage"],
-    ["Headers", el("textarea", { name: "headers", value: draft.headers, rows: 2, spellcheck: false }), "One NAME: VALUE on each line"],
-    ["Body", editor("  ", { name: "body", value: draft.body, rows: 6 })],
+    ["Method", choice("method", METHODS, first.method)],
+    ["Path", el("input", { name: "path", value: first.path, className: "mono", spellcheck: false }), "With the query string, and without the stage"],
+    ["Headers", el("textarea", { name: "headers", value: first.headers, rows: 2, spellcheck: false }), "One NAME: VALUE on each line"],
+    ["Body", editor("  ", { name: "body", value: first.body, rows: 6 })],
   ];
   if (trigger.Options.jwt) fields.splice(2, 0, token_field(trigger));
   const submit = async (controls) => {
     const request = Object.fromEntries(Object.keys(first).map((field) => [field, controls[field].value]));
-    route_drafts.set(key, request);
     fill(result);
     fill(result, route_response(await send_to_route(prefix, request)));
     return "";
@@ -105,7 +100,7 @@ function open_route_form({ method, route, prefix, path, name, trigger }) {
   fill(
     dialog,
     line(el("b", { className: "mono" }, `${method} ${route}`), name && el("a", { href: `#/${name}/invocations`, onclick: close }, "Invocations"), button("Close", close, { className: "end" })),
-    form(fields, "Send", submit),
+    with_drafts(`route ${key}`, form(fields, "Send", submit)),
     result,
   );
   dialog.showModal();

@@ -34,7 +34,8 @@ function route_row({ trigger: t, method, path, base }) {
     address = is_socket ? [small(base, " "), path] : [small(base), path],
     name = t.FunctionName && (t.FunctionName.startsWith("arn:") ? resource_name(t.FunctionName) : t.FunctionName),
     try_route = () => open_route_form({ trigger: t, method, route: path, prefix: prefix_of(t), path: example, name: name?.split(":")[0] });
-  return tr(
+  return keyed_tr(
+    t.Id,
     td(method),
     mono(method === "GET" || method === "ANY" ? el("a", { href: base + example, target: "_blank", rel: "noreferrer" }, address) : address),
     mono(name ? el("a", { href: `#/${name.split(":")[0]}/invocations`, title: name }, short_function(name)) : small("no function")),
@@ -55,7 +56,8 @@ function function_url_links(id) {
 
 function url_row({ FunctionName: name, Qualifier, Id }) {
   const label = short_function(name) + (Qualifier && ":" + Qualifier);
-  return tr(
+  return keyed_tr(
+    Id,
     td("ANY"),
     mono(function_url_links(Id)),
     mono(el("a", { href: `#/${name}/invocations`, title: name }, label)),

@@ -6,10 +6,15 @@ const summary = (t) =>
     .map(([k, v]) => `${k} ${typeof v === "object" ? JSON.stringify(v) : v}`)
     .join(" · ");
 const label_of = (kind) => state.kinds?.find((k) => k.kind === kind)?.label ?? kind;
+const load_triggers = async (name) => read_exact(await ask_text("GET", own + "triggers?FunctionName=" + enc(name))).Triggers;
+// Splits a function's name or ARN into its name and its qualifier, if it has one.
+const split_function = (target) => target.replace(/^.*:function:/, "").split(":");
+const qualifier_of = (t) => split_function(t.FunctionName)[1];
 const source_of = (t) => t.Options.expression || t.SourceArn.split(":").slice(5).join(":") || t.Id;
 
 // The resources that a field can name, by "KIND.FIELD" or by the field alone.
 const RESOURCE_TYPES = {
+  "s3.bucket": ["bucket"],
   "sqs.queue": ["queue"],
   "kinesis.stream": ["stream"],
   "dynamodb.stream": ["table"],
@@ -78,11 +83,14 @@ function read_field(f, fields) {
     const picked = [...(at.length === undefined ? [at] : at)].filter((c) => c.checked).map((c) => c.value);
     return picked.length ? quoted(picked) : "";
   }
+  if (at.validity?.badInput) throw new Error(`${f.label} must be a whole number.`);
   if (text === "" || text === String(f.default)) return "";
   if (f.type === "list")
     return `[${lines()
       .map((l) => (typeof read(l) === "object" ? l : quoted(l)))
       .join()}]`;
+  const without_value = f.type === "keyvalue" && lines().find((l) => !l.includes("="));
+  if (without_value) throw new Error(`${f.label}: “${without_value}” must have the form NAME=VALUE.`);
   if (f.type === "keyvalue") return quoted(Object.fromEntries(lines().map((l) => [l.split("=")[0], l.split("=").slice(1).join("=")])));
   if (f.type === "integer") return text;
   if (f.type !== "json") return quoted(text);
@@ -93,12 +101,12 @@ function read_field(f, fields) {
 
 // Returns the values of all fields by their names, as read_field does, with names completed to ARNs.
 function read_fields(kind, fields, resources) {
-  const value_of = (f) => {
+  const json_of = (f) => {
     const json = read_field(f, fields),
       types = f.type === "arn" && types_of(kind, f);
     return json && types ? JSON.stringify(complete_arn(resources, types, f.label, JSON.parse(json))) : json;
   };
-  return Object.fromEntries(kind.fields.map((f) => [f.name, value_of(f)]));
+  return Object.fromEntries(kind.fields.map((f) => [f.name, json_of(f)]));
 }
 
 // Returns the labels of the required fields that are empty, in quotes, because a checkbox's label is a sentence. The server checks the fields
@@ -109,257 +117,215 @@ function list_missing(kind, form) {
   return kind.fields.filter(is_missing).map((f) => `“${f.label}”`);
 }
 
-function trigger_form(versions, resources) {
-  const kinds = state.kinds,
-    fields = el("div", { className: "form" });
-  const help = el("section", { className: "help", ariaLabel: "Preview", ariaLive: "polite" });
-  const pick = choice(
-    "kind",
-    kinds
-      .filter((k) => !is_polled(k))
-      .map((k) => [k.kind, k.label])
-      .sort((a, b) => a[1].localeCompare(b[1])),
-    "schedule",
-  );
-  pick.id = "kind";
-  const polled = kinds.filter(is_polled).map((k) => el("option", { value: k.kind }, k.label));
-  pick.append(el("optgroup", { label: "Event source mappings" }, polled));
-  pick.value = trigger_form.kind ?? "schedule";
-  let kind,
-    turn = 0,
-    timer = 0;
-  const values = () => read_fields(kind, f_all.elements, resources);
-  const body = () =>
-    `{"Kind":${JSON.stringify(kind.kind)},"FunctionName":${JSON.stringify(state.name)},"ByForm":true,"Options":{${Object.entries(values())
-      .filter((m) => m[1] !== "")
-      .map((m) => `${JSON.stringify(m[0])}:${m[1]}`)
-      .join()}}`;
-
-  async function submit() {
-    const missing = list_missing(kind, f_all);
-    if (missing.length > 0) throw new Error(`Fill in the required fields: ${missing.join(", ")}.`);
-    try {
-      if (is_polled(kind)) await ask("POST", mappings, mapping_body(kind, values(), f_all.elements));
-      else await ask("POST", own + "triggers", body() + "}");
-    } catch (e) {
-      throw new Error(with_labels(kind, e.message));
-    }
-    await draw();
-  }
-  async function preview() {
-    const mine = ++turn,
-      sample = f_all.elements.sample?.value.trim();
-    const missing = list_missing(kind, f_all);
-    let told;
-    if (missing.length > 0) {
-      fill(help, h2("Preview"), el("p", { className: "mute" }, `Fill in the required fields to see a preview: ${missing.join(", ")}.`));
-      return;
-    }
-    try {
-      if (is_polled(kind)) return fill(help, mapping_help(kind, mapping_body(kind, values(), f_all.elements)));
-      told = await ask(
-        "POST",
-        own + "trigger-preview",
-        body() + (sample ? `,"Sample":${read(sample) === undefined ? JSON.stringify(sample) : sample}}` : "}"),
-      );
-    } catch (e) {
-      told = { error: e.message };
-    }
-    if (mine !== turn) return; // something newer was written meanwhile
-    const next = told.schedule?.next,
-      match = told.match;
-    fill(
-      help,
-      h2("Preview"),
-      told.isValid
-        ? el(
-            "p",
-            {},
-            `${kind.label} invokes ${state.name}${kind.invocationType === "Event" ? " asynchronously" : " synchronously"}.`,
-          )
-        : el("p", { id: "wrong", className: "warn" }, with_labels(kind, told.error ?? "")),
-      kind.permission === "policy" &&
-        told.isValid &&
-        el("p", { className: "mute" }, `The function's resource policy will allow ${kind.principal} to invoke it.`),
-      told.isValid && el("p", { className: "mute" }, `Retries after a failure: ${kind.retries}.`),
-      next?.length > 0 && [
-        h2("Next run times"),
-        el(
-          "ol",
-          { className: "mono" },
-          next.slice(0, 5).map((n) => el("li", {}, n.local.replace("T", " "))),
-        ),
-      ],
-      match &&
-        el(
-          "p",
-          { className: match.matches ? "good" : "warn" },
-          match.matches
-            ? "The sample matches."
-            : `The sample does not match: ${match.key ?? match.field} ${match.why ?? match.error ?? ""}${match.wanted ? `, expected ${JSON.stringify(match.wanted)}` : ""}.`,
-        ),
-      told.command && [h2("Equivalent command"), el("pre", { id: "command" }, told.command), copy(() => told.command)],
-    );
-  }
-  function show() {
-    kind = kinds.find((k) => k.kind === pick.value);
-    trigger_form.kind = kind.kind;
-    $(".error", f_all)?.remove();
-    const row = (f) => {
-      const c = control(kind, f, versions),
-        types = types_of(kind, f);
-      if (c.name) c.id = "o-" + f.name;
-      if (f.type === "bool") return el("div", { className: "wide" }, el("label", {}, c, f.label), f.help && small(f.help));
-      return [
-        el("label", { htmlFor: c.id }, f.label, f.required && el("span", { className: "mute" }, " *")),
-        el(
-          "div",
-          {},
-          c,
-          types && offer(c, names_of(resources, types)),
-          f.help && small(f.help),
-          f.type === "date" && is_polled(kind) && small("For example 2026-01-01T12:00:00 (default time zone: UTC)"),
-        ),
-      ];
-    };
-    const first = kind.fields.filter((f) => f.required),
-      rest = kind.fields.filter((f) => !f.required);
-    const patterned = kind.fields.some((f) => /pattern$|filterPolicy/i.test(f.name) && f.type !== "list");
-    const main = first.length ? first : rest.splice(0, 2);
-    if (patterned) main.push(...rest.splice(0, rest.findIndex((f) => /pattern$|filterPolicy/i.test(f.name)) + 1));
-    fill(fields);
-    fill(
-      fields,
-      main.map(row),
-      patterned && [
-        el("label", { htmlFor: "o-sample" }, "Sample event"),
-        el(
-          "div",
-          {},
-          el("textarea", { name: "sample", id: "o-sample", spellcheck: false }),
-          small("Used only to test the pattern; it is not saved"),
-        ),
-      ],
-      el(
-        "details",
-        { className: "wide" },
-        el("summary", {}, plural(rest.length, "more option")),
-        el("div", { className: "form" }, rest.flatMap(row)),
-      ),
-    );
-    preview();
-  }
-  const add = el("button", { className: "main", id: "add" }, "Add trigger");
-  const f_all = el(
-    "form",
-    {
-      className: "two",
-      oninput(e) {
-        if (e.target === pick) return;
-        clearTimeout(timer);
-        timer = setTimeout(preview, 120);
-      },
-      onsubmit(e) {
-        e.preventDefault();
-        attempt(add, submit);
-      },
-    },
-    el("section", {}, el("div", { className: "form" }, el("label", { htmlFor: "kind" }, "Source"), el("div", {}, pick)), fields, line(add)),
-    help,
-  );
-  f_all.noValidate = true; // the host says what is wrong, while it is being written
-  pick.onchange = show;
-  show();
-  return f_all;
+// Returns the resources that the form's values name, for describe_unknown.
+function named_resources(kind, values) {
+  const text_in = (name) => read(values[name]) ?? "";
+  const named = kind.fields.filter((f) => f.type === "arn").map((f) => own_resource(text_in(f.name)));
+  if (kind.kind === "s3") named.push({ type: "bucket", name: text_in("bucket").replace(/^arn:.*:/, "") });
+  if (kind.kind === "msk" && is_own_arn(text_in("cluster"))) named.push({ type: "Kafka topic", name: text_in("topic") });
+  return named;
 }
 
-// Something happens at the source of a trigger: what, is written here.
-function occurrence(t) {
-  const members = kind_of(t).occurrence;
-  const guess = Object.fromEntries(
-    members
-      .filter((m) => m.required || m.name in t.Options)
-      .map((m) => [m.name, t.Options[m.name] ?? { text: "a", number: 1, array: [], object: {}, bool: false }[m.type] ?? "a"]),
-  );
-  const what = el("textarea", { id: "occurrence", spellcheck: false, rows: 4, value: JSON.stringify(guess, null, 2) }),
-    told = el("p", { role: "status" });
+// The values are JSON already, so that their numbers keep all digits.
+function trigger_body(name, kind, values, sample) {
+  const options = Object.entries(values)
+    .filter(([, json]) => json !== "")
+    .map(([option, json]) => `${JSON.stringify(option)}:${json}`);
+  const more = sample ? `,"Sample":${read(sample) === undefined ? JSON.stringify(sample) : sample}` : "";
+  return `{"Kind":${JSON.stringify(kind.kind)},"FunctionName":${JSON.stringify(name)},"ByForm":true,"Options":{${options.join()}}${more}}`;
+}
+
+async function add_trigger(name, kind, form) {
+  const missing = list_missing(kind, form);
+  if (missing.length > 0) throw new Error(`Fill in the required fields: ${missing.join(", ")}.`);
+  const resources = await load_resources();
+  const values = read_fields(kind, form.elements, resources);
+  const body = is_polled(kind) ? mapping_body(name, kind, values, form.elements) : trigger_body(name, kind, values);
+  await confirm_unknown(resources, named_resources(kind, values));
+  try {
+    await ask("POST", is_polled(kind) ? mappings : own + "triggers", body);
+  } catch (e) {
+    throw new Error(with_labels(kind, e.message));
+  }
+}
+
+function match_line(match) {
+  if (match.matches) return el("p", { className: "good" }, "The sample matches.");
+  const expected = match.wanted ? `, expected ${JSON.stringify(match.wanted)}` : "";
+  return el("p", { className: "warn" }, `The sample does not match: ${match.key ?? match.field} ${match.why ?? match.error ?? ""}${expected}.`);
+}
+
+const preview_warning = (message) => [h2("Preview"), el("p", { id: "wrong", className: "warn" }, message)];
+
+function trigger_help(name, kind, { isValid, error, schedule, match, command }) {
+  const run_time = (next) => el("li", {}, next.local.replace("T", " "));
   return [
-    h2(el("label", { htmlFor: what.id }, `Simulate an event from ${label_of(t.Kind)}`)),
-    what,
-    small(`Available fields: ${members.map((m) => m.name).join(", ")}.`),
-    line(
-      button(
-        "Send event",
-        async () => {
-          const answer = await ask("POST", own + "occur/" + t.Kind, what.value);
-          told.textContent = `${plural(answer.Matched, "trigger")} matched.${answer.Status ? ` Response: ${answer.Status} ${answer.Body}` : ""}`;
-          live();
-        },
-        { className: "main" },
-      ),
-    ),
-    told,
+    !isValid && preview_warning(with_labels(kind, error ?? "")),
+    isValid && [
+      h2("Preview"),
+      el("p", {}, `${kind.label} invokes ${name} ${kind.invocationType === "Event" ? "asynchronously" : "synchronously"}.`),
+      kind.permission === "policy" && el("p", { className: "mute" }, `The function's resource policy will allow ${kind.principal} to invoke it.`),
+      el("p", { className: "mute" }, `Retries after a failure: ${kind.retries}.`),
+    ],
+    schedule?.next?.length > 0 && [h2("Next run times"), el("ol", { className: "mono" }, schedule.next.slice(0, 5).map(run_time))],
+    match && match_line(match),
+    command && [h2("Equivalent command"), el("pre", { id: "command" }, command), copy(() => command)],
   ];
 }
 
+// An unknown name is not sent to the server, which could create its resource while it validates the trigger.
+async function trigger_preview(name, kind, form, resources) {
+  const missing = list_missing(kind, form);
+  if (missing.length > 0) return [h2("Preview"), el("p", { className: "mute" }, `Fill in the required fields to see a preview: ${missing.join(", ")}.`)];
+  const values = read_fields(kind, form.elements, resources);
+  const unknown = describe_unknown(resources, named_resources(kind, values));
+  if (unknown) return preview_warning(unknown);
+  if (is_polled(kind)) return mapping_help(name, kind, mapping_body(name, kind, values, form.elements));
+  const body = trigger_body(name, kind, values, form.elements.sample?.value.trim());
+  return trigger_help(name, kind, read_exact(await ask_text("POST", own + "trigger-preview", body)));
+}
+
+// The required fields of a kind and its pattern come first, and the others are collapsed.
+function trigger_fields(kind, { versions, resources }) {
+  const row = (f) => {
+    const c = control(kind, f, versions);
+    const types = types_of(kind, f);
+    if (c.name) c.id = "o-" + f.name;
+    if (f.type === "bool") return el("div", { className: "wide" }, el("label", {}, c, f.label), f.help && small(f.help));
+    return [
+      el("label", { htmlFor: c.id }, f.label, f.required && el("span", { className: "mute" }, " *")),
+      el(
+        "div",
+        {},
+        types ? with_offers(c, names_of(resources, types)) : c,
+        f.help && small(f.help),
+        f.type === "date" && is_polled(kind) && small("For example 2026-01-01T12:00:00 (default time zone: UTC)"),
+      ),
+    ];
+  };
+  const is_pattern = (f) => /pattern$|filterPolicy/i.test(f.name);
+  const required = kind.fields.filter((f) => f.required);
+  const rest = kind.fields.filter((f) => !f.required);
+  const has_pattern = kind.fields.some((f) => is_pattern(f) && f.type !== "list");
+  const first = required.length > 0 ? required : rest.splice(0, 2);
+  if (has_pattern) first.push(...rest.splice(0, rest.findIndex(is_pattern) + 1));
+  return [
+    first.map(row),
+    has_pattern && [
+      el("label", { htmlFor: "o-sample" }, "Sample event"),
+      el("div", {}, el("textarea", { name: "sample", id: "o-sample", spellcheck: false }), small("Used only to test the pattern; it is not saved")),
+    ],
+    el("details", { className: "wide" }, el("summary", {}, plural(rest.length, "more option")), el("div", { className: "form" }, rest.flatMap(row))),
+  ];
+}
+
+function kind_picker(name) {
+  const option = (k) => el("option", { value: k.kind, selected: k.kind === "schedule" }, k.label);
+  const pushed = state.kinds.filter((k) => !is_polled(k)).sort((a, b) => a.label.localeCompare(b.label));
+  const mapped = el("optgroup", { label: "Event source mappings" }, state.kinds.filter(is_polled).map(option));
+  const select = el("select", { id: "kind", name: "kind" }, pushed.map(option), mapped);
+  return with_drafts(`${name} trigger`, el("div", { className: "form" }, el("label", { htmlFor: "kind" }, "Source"), el("div", {}, select)));
+}
+
+// Each kind of trigger has its own draft.
+async function trigger_form(name) {
+  const picker = kind_picker(name);
+  const fields = el("div", { id: "fields" });
+  const help = el("section", { className: "help", ariaLabel: "Preview", ariaLive: "polite" });
+  const add = el("button", { className: "main", id: "add" }, "Add trigger");
+  const form = el("form", { className: "two", noValidate: true }, el("section", {}, picker, fields, line(add)), help);
+  const chosen = () => state.kinds.find((k) => k.kind === $("select", picker).value);
+  let choices;
+  let n_previews = 0;
+  let timer;
+
+  async function preview() {
+    const mine = ++n_previews;
+    const kind = chosen();
+    const content = await trigger_preview(name, kind, form, choices.resources).catch((e) => preview_warning(with_labels(kind, e.message)));
+    if (mine === n_previews) fill(help, content);
+  }
+  function show(loaded) {
+    const kind = chosen();
+    choices = loaded;
+    fill(fields, el("div", { className: "form", "data-key": kind.kind, "data-draft": `${name} trigger ${kind.kind}` }, trigger_fields(kind, choices)));
+    restore_drafts(fields);
+    preview();
+  }
+  async function submit() {
+    await submit_drafts(fields, () => add_trigger(name, chosen(), form));
+    await live();
+    preview();
+    show_done(add, "The trigger was added.");
+  }
+  const load = async () => ({ versions: await qualifiers(name), resources: await load_resources() });
+
+  picker.onchange = () => {
+    clear_messages(add);
+    if (choices) show(choices);
+  };
+  fields.oninput = () => {
+    clearTimeout(timer);
+    timer = setTimeout(preview, 120);
+  };
+  form.onsubmit = (event) => {
+    event.preventDefault();
+    attempt(add, submit);
+  };
+  await polled(fields, load, show).poll();
+  return form;
+}
+
 const kind_of = (t) => state.kinds.find((k) => k.kind === t.Kind) ?? {};
-function trigger_row(t, happen) {
-  const path = own + "triggers/" + enc(t.Id),
-    is_on = t.State === "ENABLED";
-  return tr(
+const trigger_title = (t) => `${label_of(t.Kind)} ${source_of(t)}`;
+
+// simulate: opens the form that simulates an event. Without it, the trigger can only be removed.
+function trigger_actions(t, simulate) {
+  const is_mapping = is_polled(kind_of(t));
+  const path = is_mapping ? `${mappings}/${t.Id}` : own + "triggers/" + enc(t.Id);
+  const is_on = t.State === "ENABLED";
+  const toggled = is_mapping ? { Enabled: !is_on } : { State: is_on ? "DISABLED" : "ENABLED" };
+  const question = `Remove the trigger ${trigger_title(t)} from ${split_function(t.FunctionName).join(":")}?`;
+  return [
+    simulate && kind_of(t).occurrence && plain("Simulate event …", () => simulate(t)),
+    simulate && plain(is_on ? "Disable" : "Enable", action("PUT", path, toggled)),
+    careful("Remove", action("DELETE", path), question),
+  ];
+}
+
+function trigger_row(t, simulate) {
+  return keyed_tr(
+    t.Id,
     mono(
-      el("b", {}, `${label_of(t.Kind)} ${source_of(t)}`),
+      el("b", {}, trigger_title(t)),
+      qualifier_of(t) && ` → ${split_function(t.FunctionName).join(":")}`,
       el("br"),
       el("small", { title: t.Id }, summary(t)),
       t.Warning && el("p", { className: "warn" }, t.Warning),
       t.Partitions?.map(partition_line),
     ),
-    td(is_on ? "enabled" : el("b", { className: "warn" }, "disabled")),
+    td(t.State === "ENABLED" ? "enabled" : el("b", { className: "warn" }, "disabled")),
     td(
       `${t.Deliveries} sent`,
       t.Failures > 0 && el("span", { className: "bad" }, `, ${t.Failures} failed`),
       t.Dropped > 0 && el("span", { className: "bad" }, `, ${t.Dropped} records dropped`),
       t.LastResult && el("small", { title: instant(t.LastResultMs) }, ` ${t.LastResult}`),
     ),
-    td(
-      is_polled(kind_of(t))
-        ? mapping_actions(t)
-        : [
-            kind_of(t).occurrence &&
-              plain("Simulate event …", () => {
-                fill(happen);
-                fill(happen, occurrence(t));
-                $("#occurrence").focus();
-              }),
-            plain(is_on ? "Disable" : "Enable", async () => {
-              await ask("PUT", path, { State: is_on ? "DISABLED" : "ENABLED" });
-              await draw();
-            }),
-            careful("Remove", async () => {
-              await ask("DELETE", path);
-              await draw();
-            }),
-          ],
-    ),
+    td(trigger_actions(t, simulate)),
   );
 }
 
 async function triggers_view() {
-  const name = state.name,
-    [versions, resources] = await Promise.all([qualifiers(name), load_resources()]),
-    happen = el("section");
-  const list = lively(el("section", { ariaLabel: "Triggers" }), async () => {
-    const all = (await get(own + "triggers?FunctionName=" + enc(name))).Triggers;
-    fill(
-      list,
-      all.length > 0
-        ? rows(
-            "triggers",
-            all.map((t) => trigger_row(t, happen)),
-          )
-        : quiet(`${name} has no triggers yet. Add one below, such as a schedule, an S3 bucket or an API Gateway route.`),
-    );
-  });
-  await list.news();
-  return [list, happen, h2("Add a trigger"), trigger_form(versions, resources)];
+  const name = state.name;
+  const simulation = el("section", { ariaLabel: "Simulation" });
+  const simulate = (t) => {
+    fill(simulation, simulation_form(t));
+    $("#occurrence").focus();
+  };
+  const content = (all) => {
+    if (all.length === 0) return quiet(`${name} has no triggers yet. Add one below, such as a schedule, an S3 bucket or an API Gateway route.`);
+    return rows("triggers", all.map((t) => trigger_row(t, simulate)));
+  };
+  const [list, form] = await Promise.all([polled_section("Triggers", () => load_triggers(name), content), trigger_form(name)]);
+  return [list, simulation, h2("Add a trigger"), form];
 }

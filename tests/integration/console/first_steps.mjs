@@ -55,13 +55,13 @@ async function post(path, body) {
   assert.ok(response.ok, await response.text());
 }
 
-// Adds a trigger, and waits for the empty form that follows it.
-async function add(kind, fields) {
+// Adds a trigger, and waits until the form says so. is_new: its resource is unknown, so the console asks first.
+async function add(kind, fields, is_new = false) {
   await page.select("#kind", kind);
   for (const [name, value] of Object.entries(fields)) await (value === true ? press(`#o-${name}`) : fill(`#o-${name}`, value));
-  const button = await page.$("#add");
   await press("#add");
-  await page.waitForFunction((b) => !b.isConnected || document.querySelector("form .error"), {}, button);
+  if (is_new) await press("#confirm .danger");
+  await page.waitForSelector("#add + .good, form .error");
   assert.deepEqual(await page.$$eval("form .error", (all) => all.map((e) => e.textContent)), [], kind);
 }
 async function simulate(label, event) {
@@ -129,6 +129,7 @@ const stories = {
     await press("[name=events]:checked");
     await press("#add");
     await sees("form .error", "“Bucket”, “Event types”, “I know that");
+    await press("[name=events][value='s3:ObjectCreated:*']");
     await page.select("#kind", "sns");
     await fill("#o-topic", "arn:wrong");
     await press("#add");
@@ -176,7 +177,7 @@ const stories = {
     await read_log("SNS", "first news");
   },
   async "a bucket"() {
-    await add("s3", { bucket: "files", recursiveAck: true });
+    await add("s3", { bucket: "files", recursiveAck: true }, true);
     await simulate("S3", { key: "first.txt" });
     await read_log("S3", "first.txt");
   },

@@ -180,6 +180,8 @@ const stories = {
     await open("crash/triggers");
     await page.select("#kind", "kinesis");
     await fill("#o-stream", "arn:aws:kinesis:us-east-1:000000000000:stream/orders");
+    await sees("#wrong", "no stream named “orders”");
+    await ask("PUT", "/_lambdainvoke/streams/orders", {});
     await sees("#command", "create-event-source-mapping");
     await page.emulateTimezone("America/New_York"); // a time without a zone is one of UTC, as for the AWS CLI
     for (const time of ["2025-12-31 23:00", "2025-12-31T23:00:00", "2025-12-31T18:00-05:00", "1767222000"]) {
@@ -210,9 +212,10 @@ const stories = {
     await sees("#waiting", "in 60 s");
     await click("#hour");
     await sees("#ended", "dropped");
-    await click("#ended button");
+    await click("#failed button");
     await sees("#waiting", "in 60 s");
     await click("#waiting button");
+    await click("#confirm .danger");
     await sees("#ended", "cancelled");
     await page.keyboard.press("6");
     await sees("#versions", "$LATEST");
@@ -287,7 +290,7 @@ const stories = {
     await sees("#execution .operation", "<i>label</i>");
     assert.equal(await page.$("#execution summary i i"), null);
     for (const status of ["PAUSED", "RUNNING"]) {
-      await click("#execution p.row > button");
+      await click("#status ~ button:first-of-type");
       await sees("#status", status);
     }
     assert.equal(await page.evaluate(() => document.querySelector("#detail").checkVisibility()), false, "its event is folded in, too");
