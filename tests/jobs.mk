@@ -37,7 +37,7 @@ LEFT_OUT_JOBS := $(if $(LEFT_OUT),$(addprefix left-out/,$(shell seq $(words $(LE
 GROUP_servers := $(filter suite/postgres% suite/mongo% $(addprefix suite/,aws kafka kafka_consumer kafka_offsets kafka_progress kafka_reports sqlite_copies sqlite_faults sqlite_file sqlite_kills) \
 	$(addprefix integration/,acknowledged_disk aws bad_executions_disk cluster cluster_code cluster_full cluster_history cluster_queues \
 	cluster_settings combinations combinations_lmdb convergence deleted_events deploy_authorizers deploy_kill deploy_order deploy_refusal deploy_stacks deploy_traffic \
-	durable_hosts emulator emulator_calls emulator_rules emulator_stacks failed_postgres full_disk identity jobs_command main_loop proxies python_host queue_import regressions_postgres s3 shutdown_postgres template_server trace_hops) \
+	durable_hosts emulator emulator_calls emulator_rules emulator_stacks failed_postgres full_disk identity jobs_command main_loop proxies python_host queue_import regressions_postgres s3 shutdown_postgres stand_ins template_server trace_hops) \
 	brokers/kafka-eager brokers/kafka-consumer brokers/rabbitmq, \
 	$(SUITE_JOBS) $(SCRIPT_JOBS) $(BROKER_JOBS)) $(STORED_DATABASE_JOBS)
 GROUP_packages := $(filter packages/%,$(SCRIPT_JOBS))

@@ -56,7 +56,8 @@ typedef struct li_api_options {
     li_status (*keep)(void *user, const li_api_setting *settings, size_t n, li_error *err);
     li_slice code_directory;  /* the folder for uploaded code, created if necessary (default: code stays in memory) */
     /* Writes the secret of an access key as a C string, and returns 0 if the key is unknown. If this is set, AWS's operations and function URLs
-     * with AWS_IAM require a valid signature. If it is NULL, signatures are not checked. Any thread. */
+     * with AWS_IAM require a valid signature. If it is NULL, signatures are not checked, and such a URL
+     * responds with 501 unless the clock is virtual. Any thread. */
     int32_t (*secret)(void *user, li_slice key_id, char *out, size_t size);
     uint32_t signature_skew_s; /* the allowed clock skew of a client, in seconds; 0: 300 */
     uint32_t reserved_2;      /* 0 */

@@ -214,6 +214,12 @@ static void post_token(lii_request *request)
         lii_reply_error(request, 403, code, NULL, "%s", why);
         return;
     }
+    if (!li_private_engine_has_stand_ins(request->engine)) {
+        lii_reply_error(
+            request, 501, "NotImplementedException", NULL,
+            "This server accepts no token, because it cannot verify a signature. For development, start it with --admin.");
+        return;
+    }
     body = lii_body_of(request, "ApiId:s Route:s Claims:o");
     if (body)
         make_token(request, body);

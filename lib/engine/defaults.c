@@ -75,6 +75,16 @@ int32_t li_private_engine_imitates_lambda(const li_engine *engine)
     return engine->imitates_lambda;
 }
 
+void li_private_engine_set_stand_ins(li_engine *engine, int32_t has_stand_ins)
+{
+    engine->has_stand_ins = has_stand_ins;
+}
+
+int32_t li_private_engine_has_stand_ins(const li_engine *engine)
+{
+    return engine->has_stand_ins;
+}
+
 int lii_engine_keeps_work(const li_engine *engine)
 {
     return engine->keeps_work;

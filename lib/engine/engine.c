@@ -340,6 +340,7 @@ static li_status start_parts(li_engine *engine, li_engine_options *o, li_error *
         return status;
     engine->now = lii_clock_get_reader(engine->clock);
     engine->is_virtual = li_clock_is_virtual(engine->clock);
+    engine->has_stand_ins = engine->is_virtual;
     engine->open_ns = li_clock_now_ns(engine->clock);
     engine->open_ms = li_clock_wall_ms(engine->clock);
     engine->seed = o->seed ? o->seed : engine->is_virtual ? 1 : lii_random_system_seed();

@@ -184,6 +184,8 @@ static li_status make_engine(server *s, generation *g, int is_rehearsal, li_erro
         status = li_engine_new(&g->engine, &options, err);
     if (status == LI_OK)
         li_private_engine_imitate_lambda(g->engine);
+    if (status == LI_OK)
+        li_private_engine_set_stand_ins(g->engine, s->context.options.admin || s->context.options.no_authorizers);
     if (status == LI_OK && !is_rehearsal)
         invocation_log_attach(&s->context, g->engine);
     if (status == LI_OK && s->context.options.keeps_going)

@@ -186,6 +186,7 @@ int main(int argc, char **argv)
     mounts_print_summary(&s.runtimes);
     if (o->template)
         project_print_summary(&s.project, 0);
+    project_print_exposure(&s.project);
     warnings_end_start(&s.project);
     notify("READY=1");
     left_ms = loop_run(&s, signal_fd);

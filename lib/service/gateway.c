@@ -241,7 +241,7 @@ static const lii_kind_code http_api_code = { .restart = restart, .prepare = http
 
 #define JWT_FIELD(what)                                                                                                                  \
     { .name = "jwt", .label = what " authorizer", .type = LII_FIELD_JSON, .max = 20000,                                                  \
-      .help = "{\"identitySource\", \"issuers\", \"audience\", \"audiencePattern\", \"scopes\"}; the token's signature is not verified" }
+      .help = "{\"identitySource\", \"issuers\", \"audience\", \"audiencePattern\", \"scopes\"}; the token's signature is not verified, so the route responds with 501 except in tests and with --admin" }
 #define CALLER_FIELD                                                                                                                     \
     { .name = "caller", .label = "Caller in tests", .type = LII_FIELD_ENUM, .choices = "IAM|ANY",                                        \
       .help = "with IAM, a request gets 403 unless its caller (li_http_caller_check) has an identity; with ANY, the function gets any "  \
@@ -257,7 +257,7 @@ static const lii_field rest_fields[] = {
     { .name = "method", .label = "Method", .type = LII_FIELD_ENUM, .standard = "\"ANY\"",
       .choices = "ANY|GET|POST|PUT|DELETE|PATCH|HEAD|OPTIONS" },
     { .name = "security", .label = "Security", .type = LII_FIELD_ENUM, .standard = "\"Open\"",
-      .choices = "Open|IAM|API key", .help = "stored, but not enforced" },
+      .choices = "Open|IAM|API key", .help = "not enforced in tests and with --admin; elsewhere, a protection that cannot be checked responds with 501" },
     { .name = "timeout", .label = "Timeout (ms)", .type = LII_FIELD_INTEGER, .standard = LII_QUOTA_TEXT(LII_QUOTA_REST_MS),
       .min = 50, .max = LII_QUOTA_REST_RAISED_MS, .help = "more than " LII_QUOTA_TEXT(LII_QUOTA_REST_MS)
           " is allowed for Regional and private APIs only" },
@@ -332,7 +332,7 @@ static const lii_field http_api_fields[] = {
     { .name = "routeKey", .label = "Route", .standard = "\"$default\"", .min = 1, .max = 1100,
       .help = "$default, or METHOD /path with {name} and {proxy+}", .pattern = ".+" },
     { .name = "security", .label = "Security", .type = LII_FIELD_ENUM, .standard = "\"Open\"", .choices = "Open|IAM|JWT",
-      .help = "stored, but not enforced" },
+      .help = "not enforced in tests and with --admin; elsewhere, a protection that cannot be checked responds with 501" },
     { .name = "payloadFormat", .label = "Payload format", .type = LII_FIELD_ENUM, .standard = "\"2.0\"",
       .choices = "1.0|2.0" },
     { .name = "timeout", .label = "Timeout (ms)", .type = LII_FIELD_INTEGER, .standard = LII_QUOTA_TEXT(LII_QUOTA_HTTP_API_MS),

@@ -52,6 +52,14 @@ li_status lii_gateway_offer_locked(lii_triggers *r, lii_choice *choice); /* the 
  * responses. */
 li_trigger *lii_gateway_any_route(const lii_occurrence *o);
 
+/* ---- gateway_stand_in.c */
+
+int lii_gateway_is_stand_in_key(li_slice key);
+int lii_gateway_has_web_acl(const li_trigger *t);
+/* Returns the protection of the route that this engine neither checks nor has a stand-in for, or NULL. */
+const char *lii_gateway_find_unchecked(const li_trigger *t);
+int lii_gateway_is_checkable(const li_trigger *t, lii_reaction *a); /* 0: it has such a protection, and a is a 501 */
+
 /* ---- gateway_request.c */
 
 int lii_gateway_is_opened(const li_trigger *t); /* its protection is off in this engine (li_private_routes_open) */

@@ -191,6 +191,8 @@ int lii_http_is_unsupported(const li_trigger *t)
 {
     li_slice reason = lii_option_text(t, "unsupported");
 
+    if (lii_gateway_has_web_acl(t))
+        return !li_private_engine_has_stand_ins(t->engine);
     return reason.len > 0 && !(lii_has_opening_advice(reason) && lii_gateway_is_opened(t));
 }
 

@@ -1,6 +1,6 @@
 /* gateway_jwt.c - JWT authorizers of HTTP APIs, and Cognito user pool authorizers of REST APIs. The token's form,
  * times, issuer, audience and scopes are checked, and its claims are passed on. Its signature is NOT verified, because
- * that needs the issuer's keys. */
+ * that needs the issuer's keys, so only an engine with stand-ins gets here (gateway_stand_in.c). */
 #include <ctype.h>
 #include <stdio.h>
 

@@ -37,6 +37,7 @@ static int has_valid_key(const li_trigger *t, const lii_occurrence *o, lii_react
     lii_json_value key = keys;
     lii_http *h = o->state;
     size_t at = 0;
+    int may_pass;
 
     if (keys.type == LII_JSON_NONE || lii_gateway_is_opened(t))
         return 1;
@@ -46,8 +47,9 @@ static int has_valid_key(const li_trigger *t, const lii_occurrence *o, lii_react
         lii_buf_clear(&h->api_key);
         lii_buf_add(&h->api_key, header.ptr, header.len);
     }
+    may_pass = li_private_engine_has_stand_ins(t->engine) || !lii_gateway_is_stand_in_key(lii_buf_slice(&h->api_key));
     do
-        if (h->api_key.len > 0 && lii_json_text_is(key, h->api_key.data, h->api_key.len))
+        if (may_pass && h->api_key.len > 0 && lii_json_text_is(key, h->api_key.data, h->api_key.len))
             return 1;
     while (lii_json_next(keys, &at, NULL, &key));
     lii_gateway_fail(t, o, a, LII_GATEWAY_INVALID_KEY, NULL);
@@ -225,7 +227,8 @@ void lii_gateway_admit(li_trigger *t, lii_occasion *occasion)
 
     h->route = t;
     /* A preflight gets this far only if a deployment has just added the route. */
-    if (lii_gateway_preflight_of(t, h, &occasion->answer) || !lii_gateway_caller_passes(t, o, &occasion->answer)) {
+    if (lii_gateway_preflight_of(t, h, &occasion->answer) || !lii_gateway_is_checkable(t, &occasion->answer) ||
+        !lii_gateway_caller_passes(t, o, &occasion->answer)) {
         lii_gateway_finish(t, occasion);
         return;
     }

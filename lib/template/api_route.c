@@ -264,15 +264,15 @@ static void put_lambda_authorizer(li_template *t, lii_api_route *route, int is_t
         lii_tree_put_text(&t->tree, options, "authorizer", add_authorizer(t, route, &target, given));
 }
 
-/* AWS generates the value of a key that has none in the template. Here, such an API gets a fixed key, which the server
- * prints. */
+/* AWS generates the value of a key that has none in the template. Here, such an API gets a fixed key, which works
+ * only in an engine with stand-ins. */
 static void put_keys(li_template *t, const lii_api_route *route, lii_node *options)
 {
     const lii_node *source = lii_api_get(lii_tree_get(route->settings, "properties"), "ApiKeySourceType");
     lii_node *keys = lii_api_child(t, route->settings, "apiKeys", LII_LIST);
 
     if (keys->n == 0)
-        lii_api_add_text(t, keys, lii_tree_format(&t->tree, "local-api-key-for-%s", route->api));
+        lii_api_add_text(t, keys, lii_tree_format(&t->tree, LII_STAND_IN_KEY "%s", route->api));
     lii_tree_put(&t->tree, options, "apiKeys", keys);
     if (!source)
         source = lii_tree_get(lii_tree_get(route->settings, "body"), "x-amazon-apigateway-api-key-source");

@@ -1,6 +1,7 @@
 /* api_warn.c - features in front of a function that are not supported, and that do not belong to one route of an API:
  * the limits of usage plans, API events of state machines, web ACLs, and a load balancer's authentication. template.c
  * calls lii_apis_warn after all resources are read. api_route.c warns about the routes themselves. */
+#include "base/private.h"
 #include "template/api.h"
 
 /* Without warnings about values that only AWS knows: they take no part in invoking. */
@@ -82,8 +83,41 @@ static void close_target_groups(li_template *t, const lii_node *closed)
     }
 }
 
+/* Notes what a web ACL protects: a slash and the ID of a REST API, or "alb" for all load balancers. */
+static void check_web_acl(li_template *t, const lii_resource *r, lii_node *guarded)
+{
+    static const char mark[] = "/restapis/";
+    const char *arn = lii_tree_text_or(resolved(t, lii_tree_get(r->properties, "ResourceArn")), "");
+    const char *api = strstr(arn, mark);
+
+    if (api) {
+        api += strlen(mark);
+        lii_tree_put_text(&t->tree, guarded, lii_tree_format(&t->tree, "/%.*s", (int)strcspn(api, "/"), api), "");
+    } else if (strstr(arn, ":loadbalancer/")) {
+        lii_tree_put_text(&t->tree, guarded, "alb", "");
+    }
+    if (lii_api_warns_of_protection(t))
+        lii_api_warn(t, NULL, lii_tree_get(r->at, "Type"),
+                     "AWS WAF is not supported, so the routes behind it respond with 501. In tests and with --admin, "
+                     "requests that the web ACL would block are served");
+}
+
+static void close_guarded_routes(li_template *t, const lii_node *guarded)
+{
+    for (const lii_call *c = t->calls; c && guarded->n > 0; c = c->next) {
+        lii_node *options = lii_tree_get(c->input, "Options");
+        const char *kind = lii_tree_text_or(lii_tree_get(c->input, "Kind"), "");
+
+        if (strcmp(kind, "apigw-rest") == 0)
+            kind = lii_tree_format(&t->tree, "/%s", lii_tree_text(options, "apiId"));
+        if (lii_tree_get(guarded, kind) && !lii_tree_get(options, "unsupported"))
+            lii_tree_put_text(&t->tree, options, "unsupported", LII_WEB_ACL_REFUSAL);
+    }
+}
+
 void lii_apis_warn(li_template *t)
 {
+    lii_node *guarded = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     lii_node *closed = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     const lii_resource *r;
 
@@ -98,9 +132,8 @@ void lii_apis_warn(li_template *t)
         } else if (strcmp(r->type, "AWS::Serverless::StateMachine") == 0) {
             check_state_machine(t, lii_tree_get(r->properties, "Events"));
         } else if (strncmp(r->type, "AWS::WAF", 8) == 0 && strstr(r->type, "::WebACLAssociation") &&
-                   lii_api_warns_of_protection(t)) {
-            lii_api_warn(t, NULL, lii_tree_get(r->at, "Type"),
-                         "AWS WAF is not supported: requests that the web ACL would block are served");
+                   !lii_api_is_opened(t)) {
+            check_web_acl(t, r, guarded);
         } else if (strncmp(r->type, "AWS::ElasticLoadBalancingV2::Listener", 37) == 0 && !lii_api_is_opened(t)) {
             check_actions(t, resolved(t, lii_tree_get(r->properties, "DefaultActions")), closed);
             check_actions(t, resolved(t, lii_tree_get(r->properties, "Actions")), closed);
@@ -108,4 +141,5 @@ void lii_apis_warn(li_template *t)
     }
     t->where = NULL;
     close_target_groups(t, closed);
+    close_guarded_routes(t, guarded);
 }

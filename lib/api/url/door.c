@@ -145,6 +145,12 @@ static int is_refused(lii_request *request, const lii_url *url)
     return !lii_request_header(request, "Authorization").ptr;
 }
 
+/* Without access keys, any Authorization header would pass for a signature. */
+static int is_unchecked(const lii_request *request, const lii_url *url)
+{
+    return url->is_iam && !request->api->options.secret && !li_private_engine_has_stand_ins(request->engine);
+}
+
 static void serve_url(lii_request *request, const lii_url *url, li_slice rest)
 {
     if (lii_browser_begin(request, rest)) {
@@ -153,7 +159,12 @@ static void serve_url(lii_request *request, const lii_url *url, li_slice rest)
     }
     if (lii_url_preflight(request, url)) /* browsers do not sign it */
         return;
-    if (is_refused(request, url))
+    if (is_unchecked(request, url))
+        lii_reply_error(
+            request, 501, "NotImplementedException", NULL,
+            "This function URL is not served: its AuthType is AWS_IAM, and the server has no access keys to "
+            "verify a signature. Start the server with --auth sigv4, or with --admin for development.");
+    else if (is_refused(request, url))
         lii_reply_error(request, 403, "AccessDeniedException", NULL,
                         "Forbidden. For troubleshooting Function URL authorization issues, see: "
                         "https://docs.aws.amazon.com/lambda/latest/dg/urls-auth.html");

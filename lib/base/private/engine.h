@@ -55,6 +55,11 @@ LI_API void li_private_engine_await_code(li_engine *engine);
  * li_engine_new. */
 LI_API void li_private_engine_imitate_lambda(li_engine *engine);
 LI_API int32_t li_private_engine_imitates_lambda(const li_engine *engine); /* whether that was called */
+/* Whether stand-ins pass the protections that the engine cannot check, as a JWT without a valid signature does. Otherwise
+ * such a route responds with 501. By default only a test has them, which is an engine on a virtual clock. The setting is
+ * not stored. Change it right after li_engine_new. */
+LI_API int32_t li_private_engine_has_stand_ins(const li_engine *engine);
+LI_API void li_private_engine_set_stand_ins(li_engine *engine, int32_t has_stand_ins);
 /* Whether the engine deletes work only on request, as a stored engine and a job queue do. */
 LI_API int32_t li_private_engine_keeps_work(const li_engine *engine);
 

@@ -22,6 +22,26 @@ static inline int lii_has_opening_advice(li_slice text)
  * stored, so other engines still protect them. Call it before anything else reads the triggers. Errors: LI_E_NOMEM. */
 LI_API li_status li_private_routes_open(li_engine *engine);
 
+/* A template's API that has no key with a Value accepts this text and its ID. Stored routes have it, so it must not change. */
+#define LII_STAND_IN_KEY "local-api-key-for-"
+/* Ends the response of a route that is served only with stand-ins (li_private_engine_has_stand_ins). */
+#define LII_STAND_IN_ADVICE "It is served only in tests, and by a server with --admin."
+/* The option "unsupported" of a route behind a web ACL. Stored routes have it, so it must not change. */
+#define LII_WEB_ACL_REFUSAL "This route is not served: AWS WAF is not supported. " LII_STAND_IN_ADVICE
+
+/* A route of an API, or a target group of a load balancer. */
+typedef struct li_private_route {
+    const char *api;       /* its ID, or the load balancer's name */
+    const char *prefix;    /* the path under which the Lambda API's listener serves it; "": none */
+    const char *name;      /* such as "GET /orders" */
+    const char *unchecked; /* why it responds with 501 although stand-ins would pass it; NULL: it does not */
+    int is_websocket;
+} li_private_route;
+
+/* Call `each` for every route, in order of creation. Its texts live during the call. */
+LI_API void li_private_routes_each(li_engine *engine, void (*each)(void *user, const li_private_route *route),
+                                   void *user);
+
 /* An API of API Gateway, or a load balancer. */
 typedef struct li_private_api {
     const char *kind; /* "apigw-rest" or "apigw-http"; NULL: it has no such route */

@@ -90,6 +90,7 @@ struct li_engine {
     int32_t owns_clock;
     int32_t is_virtual;
     int32_t imitates_lambda;     /* it is the server's */
+    int32_t has_stand_ins;       /* see li_private_engine_has_stand_ins */
     int32_t keeps_records;       /* defaults.c sets these three before the first function is added */
     int32_t keeps_work;
     int32_t has_job_defaults;

@@ -106,7 +106,8 @@ li_project *template_read_again(project *proj, generation *running);
 li_status template_apply(project *proj, generation *g, deploy_mode mode, li_error *err);
 /* after a reload, only what has changed */
 void project_print_summary(const project *proj, int is_reload);
-void warnings_end_start(project *proj); /* prints the warnings that stop functions from running */
+void project_print_exposure(const project *proj); /* the routes' addresses and the closed routes, if they are new */
+void warnings_end_start(project *proj);           /* prints the warnings that stop functions from running */
 
 /* ---- deploy_code.c: call is a CreateFunction or a PublishLayerVersion */
 enum { DEPLOY_KEY_SIZE = 600, DEPLOY_ORIGIN_SIZE = 3 * PATH_MAX };

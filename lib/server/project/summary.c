@@ -25,9 +25,23 @@ static void print_list(const char *label, const cJSON *list)
     }
 }
 
-/* What a client has to send, and the backend of a route that has no function. */
-static void print_route_notes(const cJSON *options, int is_opened)
+/* A key of the template is a secret, so only the fixed key is printed. */
+static void print_key(const cJSON *options, const char *key, int has_stand_ins)
 {
+    const char *source = member_text(options, "apiKeySource")[0] ? "usageIdentifierKey" : "x-api-key";
+
+    if (strncmp(key, LII_STAND_IN_KEY, strlen(LII_STAND_IN_KEY)) != 0)
+        printf(" (%s: a key of its usage plans)", source);
+    else if (has_stand_ins)
+        printf(" (%s: %s)", source, key);
+    else
+        printf(" (API key without a Value: responds with 501)");
+}
+
+/* What a client has to send, and the backend of a route that has no function. */
+static void print_route_notes(const project *proj, const cJSON *options)
+{
+    int has_stand_ins = li_private_engine_has_stand_ins(proj->context->current->engine);
     const char *unsupported = member_text(options, "unsupported");
     const cJSON *jwt = cJSON_GetObjectItemCaseSensitive(options, "jwt");
     const cJSON *keys = cJSON_GetObjectItemCaseSensitive(options, "apiKeys");
@@ -37,14 +51,18 @@ static void print_route_notes(const cJSON *options, int is_opened)
         printf(" calls %s", service);
     if (cJSON_HasObjectItem(options, "mock"))
         printf(" (mock)");
-    if (is_opened) {
+    if (has_stand_ins && strcmp(unsupported, LII_WEB_ACL_REFUSAL) == 0)
+        unsupported = "";
+    if (proj->context->options.no_authorizers) {
         if (unsupported[0] && !lii_has_opening_advice((li_slice){ unsupported, strlen(unsupported) }))
             printf(" (not supported: responds with 501)");
         return;
     }
     if (member_text(options, "authorizer")[0])
         printf(" (authorizer %s)", member_text(options, "authorizer"));
-    if (jwt) {
+    if (jwt && !has_stand_ins) {
+        printf(" (JWT: responds with 501)");
+    } else if (jwt) {
         printf(" (JWT, signature not verified");
         print_list("; iss ", cJSON_GetObjectItemCaseSensitive(jwt, "issuers"));
         print_list("; aud ", cJSON_GetObjectItemCaseSensitive(jwt, "audience"));
@@ -52,8 +70,7 @@ static void print_route_notes(const cJSON *options, int is_opened)
         putchar(')');
     }
     if (keys && cJSON_IsString(keys->child))
-        printf(" (%s: %s)", member_text(options, "apiKeySource")[0] ? "usageIdentifierKey" : "x-api-key",
-               keys->child->valuestring);
+        print_key(options, keys->child->valuestring, has_stand_ins);
     if (unsupported[0])
         printf(" (not supported: responds with 501)");
 }
@@ -75,7 +92,7 @@ static void print_route(const project *proj, const cJSON *options, int is_socket
         printf("ANY %s/", d->address);
     else
         printf("%s %s%s", member_text(options, "method"), d->address, member_text(options, "path"));
-    print_route_notes(options, proj->context->options.no_authorizers);
+    print_route_notes(proj, options);
 }
 
 static void take_created(void *user, const li_trigger_info *info)
@@ -426,7 +443,7 @@ void project_print_summary(const project *proj, int is_reload)
         print_overview(proj, &all);
     else
         print_other_resources(proj, &all);
-    if (all.has_jwt && printed_is_new(&summary_items, "", "JWT"))
+    if (all.has_jwt && proj->context->options.admin && printed_is_new(&summary_items, "", "JWT"))
         printf(
             "Note: JWT and Cognito authorizers check a token's form, expiry, issuer, audience and scopes, but signatures are not verified.\n");
     cJSON_ArrayForEach(item, all.outputs) {

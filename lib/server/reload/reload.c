@@ -178,10 +178,12 @@ static void print_reloaded(void *user, const li_stack_resource *resource)
 
 static void tell(const project *proj, int is_new_template)
 {
-    if (is_new_template)
+    if (is_new_template) {
         project_print_summary(proj, 1);
-    else
+        project_print_exposure(proj);
+    } else {
         li_stack_each(proj->context->current->stack, print_reloaded, NULL);
+    }
     fflush(stdout);
 }
 

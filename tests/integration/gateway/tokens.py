@@ -92,16 +92,17 @@ def several_authorizers_need_a_choice():
             skip_part("chromium or puppeteer-core is missing: make all-deps")
 
 
-def a_protected_server_needs_a_signature():
+def a_server_without_admin_makes_no_token():
     p = Project({"template.yaml": TEMPLATE, "keys": "[default]\naws_access_key_id = ada\naws_secret_access_key = secret\n"})
     p.more = "--auth", "sigv4", "--credentials", p.path("keys")
     p.launcher = ["sh", "-c", 'for word; do shift; [ "$word" = --admin ] || set -- "$@" "$word"; done; exec "$@"', "sh"]
     with p:
         assert "status 403" in token(p, status=1)
-        assert call(p, "/me", token(p, AWS_ACCESS_KEY_ID="ada", AWS_SECRET_ACCESS_KEY="secret"))["token_use"] == "id"
+        assert "start it with --admin" in token(p, status=1, AWS_ACCESS_KEY_ID="ada", AWS_SECRET_ACCESS_KEY="secret")
+        assert call(p, "/me", "any") == 501
 
 
 one_token_serves_all_routes()
 several_authorizers_need_a_choice()
-a_protected_server_needs_a_signature()
+a_server_without_admin_makes_no_token()
 print("the authorizers accept the tokens")
