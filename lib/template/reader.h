@@ -110,7 +110,14 @@ lii_skipped *lii_template_take_skipped(li_template *t);
 /* Whether a resource of that type is among the nodes that are left. */
 int lii_template_has_skipped(const li_template *t, const char *type);
 
-/* Convert any YAML document to JSON, for the caller to free. NULL: see why. */
-char *lii_yaml_to_json(const char *text, char *why, size_t size);
+typedef struct lii_data_file_error {
+    int is_out_of_memory;
+    unsigned line; /* 0: not known */
+    char why[400];
+} lii_data_file_error;
+
+/* Reads any JSON or YAML document, for the caller to delete. Its numbers are raw items. NULL: see error. */
+struct cJSON;
+struct cJSON *lii_data_file_read(const char *text, int is_yaml, lii_data_file_error *error);
 
 #endif

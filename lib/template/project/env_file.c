@@ -8,6 +8,7 @@
 #include "base/os.h"
 #include "base/utf8.h"
 #include "template/project/project.h"
+#include "template/reader.h"
 
 /* TOTAL_MAX is the size limit of a file, so only values that references have expanded can exceed it. */
 enum { VARIABLES_MAX = 2000, VALUE_MAX = 65536, TOTAL_MAX = 16 << 20, VARIABLE_NAME_SIZE = 200 };
@@ -224,7 +225,7 @@ static const char *read_line(dotenv_reader *r, const char **at)
     return NULL;
 }
 
-/* Both return NULL, or what is wrong at *at. */
+/* Returns NULL, or what is wrong at *at. */
 static const char *read_dotenv(const char **at, cJSON **all)
 {
     dotenv_reader r = { .total = 0 };
@@ -249,16 +250,14 @@ static const char *read_dotenv(const char **at, cJSON **all)
     return why;
 }
 
-static const char *read_json(const char **at, cJSON **all)
+/* Returns NULL, or what is wrong. */
+static const char *read_json(const char *text, cJSON **all, lii_data_file_error *error)
 {
-    const char *start = *at;
     const cJSON *each;
 
-    errno = 0; /* as in lii_doc_parse, which does not say where an error is */
-    *all = cJSON_ParseWithOpts(start, at, 1);
+    *all = lii_data_file_read(text, 0, error);
     if (!*all)
-        return errno == ENOMEM ? "out of memory" : "invalid JSON";
-    *at = start;
+        return error->why;
     cJSON_ArrayForEach(each, *all) {
         if (!cJSON_IsObject(each))
             return "each top-level value must be an object of environment variables";
@@ -269,6 +268,7 @@ static const char *read_json(const char **at, cJSON **all)
 void lii_env_file_read(li_project *p, const char *path)
 {
     char *text = lii_project_read_text(p, path);
+    lii_data_file_error error = { .line = 0 };
     const char *why, *at, *c;
     unsigned line = 1;
 
@@ -280,7 +280,7 @@ void lii_env_file_read(li_project *p, const char *path)
         why = "the line is not UTF-8 text, so save the file as UTF-8";
     } else {
         at = skip_space(text);
-        why = *at == '{' || *at == '[' ? read_json(&at, &p->variables) : read_dotenv(&at, &p->variables);
+        why = *at == '{' || *at == '[' ? read_json(text, &p->variables, &error) : read_dotenv(&at, &p->variables);
     }
     if (!why && !lii_doc_is_complete(p->variables))
         p->is_out_of_memory = 1;
@@ -288,7 +288,7 @@ void lii_env_file_read(li_project *p, const char *path)
         if (*c == '\n')
             line++;
     if (why)
-        lii_project_add_problem(p, 1, path, line, 0,
+        lii_project_add_problem(p, 1, path, error.line ? error.line : line, 0,
                                 "%s; %s expects lines of NAME=VALUE, or a JSON object such as "
                                 "{\"Parameters\":{\"NAME\":\"VALUE\"},\"FUNCTION\":{\"NAME\":\"VALUE\"}}",
                                 why, lii_project_option_name(p, "--env-vars", "env_vars"));

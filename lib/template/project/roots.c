@@ -12,18 +12,16 @@ enum { KEY_SIZE = 400 };
 /* The template's Resources, or NULL if they cannot be read. */
 static lii_json_map *read_resources(li_project *p, const char *path)
 {
-    char problem[200];
+    lii_data_file_error error = { .is_out_of_memory = 0 };
     const char *why;
     size_t len;
     char *text = lii_file_read(path, &len, &why);
-    char *json = text ? lii_yaml_to_json(text, problem, sizeof problem) : NULL;
-    cJSON *document = cJSON_Parse(json);
+    cJSON *document = text ? lii_data_file_read(text, 1, &error) : NULL;
     lii_json_map *resources = lii_json_map_new(cJSON_DetachItemFromObjectCaseSensitive(document, "Resources"));
 
-    if (!resources || (json && !document))
+    if (!resources || (!document && error.is_out_of_memory))
         p->is_out_of_memory = 1;
     cJSON_Delete(document);
-    free(json);
     free(text);
     return resources;
 }

@@ -24,17 +24,6 @@ typedef struct config_reader {
 
 /* ---- files */
 
-static cJSON *read_yaml(const char *text, char *why, size_t size)
-{
-    char *json = lii_yaml_to_json(text, why, size);
-    cJSON *root = cJSON_Parse(json);
-
-    if (json && !root)
-        snprintf(why, size, "out of memory");
-    free(json);
-    return root;
-}
-
 /* The document in r->path, or NULL after an error. */
 static cJSON *read_document(config_reader *r)
 {
@@ -42,7 +31,7 @@ static cJSON *read_document(config_reader *r)
     int is_toml = end && strcmp(end, ".toml") == 0;
     int is_yaml = end && (strcmp(end, ".yaml") == 0 || strcmp(end, ".yml") == 0);
     cJSON *document;
-    char why[400];
+    lii_data_file_error error = { .line = 0 };
     char *text;
 
     if (!is_toml && !is_yaml) {
@@ -53,11 +42,11 @@ static cJSON *read_document(config_reader *r)
     if (!text)
         return NULL;
     if (is_toml)
-        document = lii_toml_read(text, why, sizeof why);
+        document = lii_toml_read(text, error.why, sizeof error.why);
     else
-        document = read_yaml(text, why, sizeof why);
+        document = lii_data_file_read(text, 1, &error);
     if (!document)
-        complain(r, "%s", why);
+        lii_project_add_problem(r->project, 1, r->path, error.line, 0, "%s", error.why);
     free(text);
     return document;
 }
@@ -154,12 +143,13 @@ static void add_pairs(config_reader *r, const char *text, int is_item)
     }
 }
 
-/* The SAM CLI converts a value with Python's str(), and joins the items of a list with commas. */
+/* The SAM CLI converts a value with Python's str(), and joins the items of a list with commas. A number keeps its text,
+ * as in a template. */
 static void add_text(lii_buf *out, const cJSON *value)
 {
     const cJSON *each;
 
-    if (cJSON_IsNumber(value) || cJSON_IsObject(value)) {
+    if (cJSON_IsRaw(value) || cJSON_IsNumber(value) || cJSON_IsObject(value)) {
         char *printed = cJSON_PrintUnformatted(value);
 
         if (printed)
@@ -213,7 +203,7 @@ static void add_overrides(config_reader *r, const cJSON *overrides, int depth)
         r->path = outer;
     } else if (text) {
         add_pairs(r, text, !overrides->string);
-    } else if (cJSON_IsNumber(overrides) || cJSON_IsBool(overrides)) {
+    } else if (cJSON_IsRaw(overrides) || cJSON_IsNumber(overrides) || cJSON_IsBool(overrides)) {
         complain(r, "parameter_overrides must be a string, a map or a list of these");
     }
     for (each = overrides ? overrides->child : NULL; each && r->project->n_errors == 0; each = each->next)

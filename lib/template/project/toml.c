@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "json/scan.h"
 #include "template/project/project.h"
 
 enum { DEPTH_MAX = 32, KEYS_MAX = 20000 };
@@ -253,6 +254,7 @@ static cJSON *read_key(reader *r, cJSON *table)
 
 /* ---- values */
 
+/* A decimal number is raw text, because a double would lose digits. */
 static cJSON *read_scalar(reader *r)
 {
     char *word = r->text;
@@ -273,6 +275,10 @@ static cJSON *read_scalar(reader *r)
         if (*from != '_')
             *to++ = *from;
     *to = '\0';
+    if (*word == '+')
+        word++;
+    if (lii_json_check(word, strlen(word), 1, NULL) == 0)
+        return cJSON_CreateRaw(word);
     number = strtod(word, &end);
     if (*end == '\0')
         return cJSON_CreateNumber(number);

@@ -26,8 +26,10 @@ Resources:
 TOML = "version = 0.1\n[default.global.parameters]\n"
 YAML = "version: 0.1\ndefault:\n  deploy:\n    parameters:\n      parameter_overrides:"
 OVERRIDES = TOML + "parameter_overrides = "
+LONG = "1234567890123456789"
 
-# The files, and the variables that they give. The SAM CLI reads the same, except that it insists on a version and refuses a byte-order mark.
+# The files, and the variables that they give. The SAM CLI reads the same, except that it insists on a version and refuses a byte-order mark,
+# and that it rounds a decimal fraction.
 READABLE = [
     ({"samconfig.toml": OVERRIDES + r'"Note=\"{\\\"a\\\":\\\"b c\\\"}\" Stage=\"qa\""'}, {"NOTE": '{"a":"b c"}', "STAGE": "qa"}),
     ({"samconfig.toml": OVERRIDES + '"Note=it\'s Stage=qa"'}, {"NOTE": "it's", "STAGE": "qa"}),
@@ -42,6 +44,10 @@ READABLE = [
      {"STAGE": "qa", "NOTE": "2.5"}),
     ({"samconfig.toml": TOML + 'stack_name = "shop"\nregion = "eu-west-1"'}, {"STACK": "shop", "WHERE": "eu-west-1"}),
     ({"samconfig.yaml": YAML + "\n        - Stage: 7\n        - Note: [a, b]\n"}, {"STAGE": "7", "NOTE": "a,b"}),
+    ({"samconfig.yaml": YAML + f"\n        Stage: {LONG}\n        Note: [0.{LONG}, 3.10]\n"}, {"STAGE": LONG, "NOTE": f"0.{LONG},3.10"}),
+    ({"samconfig.toml": OVERRIDES + f"{{Stage = {LONG}, Note = +1_{LONG}}}"}, {"STAGE": LONG, "NOTE": "1" + LONG}),
+    ({"samconfig.toml": TOML + 'env_vars = "env.json"', "env.json": f'{{"Show": {{"STAGE": {LONG}, "NOTE": {{"a": [-{LONG}]}}}}}}'},
+     {"STAGE": LONG, "NOTE": f'{{"a":[-{LONG}]}}'}),
     ({"samconfig.yml": YAML + " Stage=qa\n"}, {"STAGE": "qa"}),
     ({"samconfig.toml": '[default.local_start_api.parameters]\nenv_vars = "env.json"', "env.json": '\ufeff{"Show": {"NOTE": "from the file"}}'},
      {"NOTE": "from the file"}),
@@ -60,7 +66,7 @@ WRONG = [
     ({"samconfig.toml": OVERRIDES + '"qa"'}, [], '"qa" is not NAME=VALUE'),
     ({"samconfig.toml": OVERRIDES + '"file://none.yaml"'}, [], "none.yaml: error: No such file"),
     ({"samconfig.toml": OVERRIDES + '"file://a.yaml"', "a.yaml": "$include: file://a.yaml"}, [], "includes itself"),
-    ({"samconfig.yaml": "default:\n  a: [\n"}, [], "samconfig.yaml: error: line"),
+    ({"samconfig.yaml": "default:\n  a: [\n"}, [], "samconfig.yaml:3: error: "),
     ({"vars": "A=1\nB\n"}, ["--env-vars", "vars"], "vars:2: error: expected NAME=VALUE"),
     ({"vars": "A=1\rB\r"}, ["--env-vars", "vars"], "vars:2: error: expected NAME=VALUE"),
     ({"vars": '{\n"Show": {"A": 1,}}'}, ["--env-vars", "vars"], "vars:2: error: invalid JSON"),
