@@ -151,7 +151,8 @@ enum { LI_TEST_NO_AUTHORIZERS = 1, LI_TEST_ENFORCE_PERMISSIONS = 2 };
 
 typedef struct li_test_options {
     size_t size;
-    const char *const *parameters; /* NAME=VALUE strings, which take precedence over those of samconfig */
+    /* NAME=VALUE strings, which take precedence over those of samconfig. A test uses none from its section deploy. */
+    const char *const *parameters;
     size_t n_parameters;
     uint32_t flags;                /* LI_TEST_* */
     uint32_t reserved;             /* 0 */

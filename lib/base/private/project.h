@@ -9,7 +9,11 @@
 struct li_project;
 LI_API const char *li_private_project_get_stack_name(const struct li_project *project);
 
-/* What lambdainvoked adds to li_project_read. */
+/* For the path at index i, which parameters its samconfig has set or was not allowed to set, as lines for people. NULL
+ * after the last. */
+LI_API const char *li_private_project_get_parameter_sources(const struct li_project *project, size_t i);
+
+/* What lambdainvoked and the tests add to li_project_read. */
 typedef struct li_private_project_input {
     const char *const *paths; /* one or more, each as the path of li_project_read */
     size_t n_paths;
@@ -18,6 +22,7 @@ typedef struct li_private_project_input {
     void *user;
     const char *names;  /* the result of li_private_project_print_names for the last deployment; NULL: there is none */
     const char *record; /* without names, a stored result of li_stack_save, from which they are migrated; may be NULL */
+    int skips_deploy;   /* samconfig's section deploy gives only the stack's name and the region */
 } li_private_project_input;
 struct li_project_options;
 LI_API li_status li_private_project_read(const li_private_project_input *input,

@@ -128,7 +128,7 @@ def choose_options(options: Options, installer: cache.Installer, emulator: Emula
     for project in projects:
         say(f"found the {project.kind.value} {project.file}")
     chosen = build.make_templates() if build else []
-    parameters, found = fill_parameters(chosen, options.server)
+    parameters, found = fill_parameters([*chosen, *options.list_samconfig_options()], options.server)
     if parameters and not options.is_local():
         problem = (
             "placeholders are predictable, so a server on a network does not get them. Set these with --parameter:"
@@ -143,7 +143,7 @@ def choose_options(options: Options, installer: cache.Installer, emulator: Emula
     if parameters:
         advice = "Set them with --parameter NAME=VALUE"
         if is_template:
-            advice += ", or with parameter_overrides in samconfig.toml"
+            advice += ", or with parameter_overrides in [default.global.parameters] of samconfig.toml"
         say(f"warning: these parameters have no value, and get placeholders. {advice}:" + indent(parameters[1::2]))
     listener = choose_listener(options)
     if emulator.list_server_options() and not options.has("--dry-run"):
@@ -154,7 +154,7 @@ def choose_options(options: Options, installer: cache.Installer, emulator: Emula
     chosen += choose_api_port(projects, options)
     if not options.joins_cluster():
         chosen.append("--keep-going")
-    return [*chosen, *parameters, "--no-sam-local", *listener]
+    return [*chosen, *parameters, *options.list_samconfig_options(), "--no-sam-local", *listener]
 
 
 def serve(chosen: list[str], options: Options, emulator: Emulator) -> int:

@@ -46,6 +46,10 @@ class Options:
         """Returns these server options with their values."""
         return [word for name in names for value in self.values(name) for word in (name, value)]
 
+    def list_samconfig_options(self) -> list[str]:
+        """The parameters of samconfig's section deploy often name the live system."""
+        return [] if self.has("--config-env") else ["--no-deploy-parameters"]
+
     def list_exclusions(self) -> list[str]:
         return [word for path in self.excluded for word in ("--exclude", path)]
 

@@ -91,7 +91,8 @@ def collect(projects: list[Project], options: Options, *parameters: str) -> dict
         stacks |= {template: (project, name) for template, name in names.items()}
     if not chosen:
         return {}
-    _, found = fill_parameters([*chosen, *AS_WITH_EMULATOR, *parameters], options.select(*PASSED_ON))
+    chosen += [*AS_WITH_EMULATOR, *options.list_samconfig_options(), *parameters]
+    _, found = fill_parameters(chosen, options.select(*PASSED_ON))
     broken = {stacks[file][0] for file in found.list_broken_files() if file in stacks}
     if broken and not found.calls:  # its error may be that it still lacks a value of the others
         return collect([each for each in projects if each not in broken], options, *parameters)

@@ -93,6 +93,7 @@ typedef struct server_options {
     int n_templates, n_parameters;
     const char *env_vars;        /* file; NULL: none */
     const char *config_env;      /* of samconfig */
+    int no_deploy_parameters;
     const char *codes[MAX_PARAMETERS];   /* ID=PATH */
     const char *builds[MAX_PARAMETERS];  /* [ID=]COMMAND */
     int is_rebuild[MAX_PARAMETERS];      /* 1: that command is of --rebuild, so it has run before the start */

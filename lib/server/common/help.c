@@ -19,6 +19,7 @@ static const char *const help[] = {
     "  --template PATH *        SAM or CloudFormation template, cdk.out, .serverless, or its parent directory\n"
     "  --parameter NAME=VALUE * set a template parameter\n"
     "  --config-env NAME        samconfig environment to read parameters from (default: default)\n"
+    "  --no-deploy-parameters   take only the stack's name and the region from samconfig's section deploy\n"
     "  --env-vars FILE          override environment variables, in the JSON or .env format of `sam local`\n"
     "  --code ID=PATH *         run the function with this logical ID from a folder, a zip file, or a TypeScript or\n"
     "                           JavaScript entry file, which is bundled\n"

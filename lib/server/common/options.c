@@ -522,6 +522,7 @@ int options_read(server_options *o, int argc, char **argv)
         { "handlers", required_argument, NULL, HANDLERS },
         { "runtime", required_argument, NULL, RUNTIME },
         { "sdk", required_argument, NULL, SDK },
+        { "no-deploy-parameters", no_argument, &o->no_deploy_parameters, 1 },
         { "no-sam-local", no_argument, &o->no_sam_local, 1 },
         { "layer", required_argument, NULL, LAYER },
         { "lenient", no_argument, &o->is_lenient, 1 },

@@ -120,6 +120,7 @@ static li_status read_with_options(const server_options *o, project *proj, const
     options.endpoint = endpoint;
     options.parameters = parameters;
     options.config_env = o->config_env;
+    input.skips_deploy = o->no_deploy_parameters;
     options.env_file = o->env_vars;
     options.template_flags = endpoint || o->dry_run ? LI_PRIVATE_TEMPLATE_SKIPPED : 0;
     if (o->n_endpoints > 0)

@@ -421,6 +421,15 @@ static void print_other_resources(const project *proj, const listing *all)
         print_trigger(proj, proj->context->url, "", cJSON_GetObjectItemCaseSensitive(item, "Input"));
 }
 
+static void print_parameter_sources(const project *proj)
+{
+    const char *lines;
+
+    for (size_t i = 0; (lines = li_private_project_get_parameter_sources(proj->templates, i)) != NULL; i++)
+        if (printed_is_new(&summary_items, "parameters", lines))
+            fputs(lines, stdout);
+}
+
 void project_print_summary(const project *proj, int is_reload)
 {
     listing all = { .functions = cJSON_CreateArray(),
@@ -433,6 +442,7 @@ void project_print_summary(const project *proj, int is_reload)
 
     if (!is_reload)
         printed_end_pass(&summary_items); /* an empty pass, so that everything is new */
+    print_parameter_sources(proj);
     lii_table_init(&all.by_name, &lii_malloc_allocator);
     li_stack_each(proj->context->current->stack, list_resource, &all);
     give_invokers(&all);

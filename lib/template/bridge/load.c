@@ -102,7 +102,7 @@ static li_status list_parameters(const lii_bridge *b, lii_buf *list)
 static li_status read_with(lii_bridge *b, const lii_buf *paths, const lii_buf *parameters, uint32_t flags,
                            li_error *err)
 {
-    li_private_project_input input = { .user = b };
+    li_private_project_input input = { .user = b, .skips_deploy = 1 };
     li_project_options options = LI_PROJECT_OPTIONS_INIT;
     char sqs_host[100];
 

@@ -183,13 +183,14 @@ static void take_region_and_account(const li_project *project, li_engine_options
 /* li_test_load reports the errors of the project's files. */
 li_status li_test_open(li_engine **test, const char *path, const li_test_options *options, li_error *err)
 {
+    const li_private_project_input input = { .paths = &path, .n_paths = 1, .skips_deploy = 1 };
     li_project_options only_config = LI_PROJECT_OPTIONS_INIT;
     li_engine_options engine = LI_ENGINE_OPTIONS_INIT;
     li_project *project = NULL;
     li_status status;
 
     only_config.flags = LI_PROJECT_CONFIG_ONLY;
-    if (path && li_project_read(path, &only_config, &project, NULL) == LI_OK)
+    if (path && li_private_project_read(&input, &only_config, &project, NULL) == LI_OK)
         take_region_and_account(project, &engine);
     status = li_test_new(test, &engine, err);
     li_project_free(project);

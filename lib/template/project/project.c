@@ -227,14 +227,14 @@ static void read_serverless_region(li_project *p)
     free(text);
 }
 
-static void read_root(li_project *p, const li_project_options *o)
+static void read_root(li_project *p, const li_private_project_input *input, const li_project_options *o)
 {
     p->root->builds = lii_json_map_new(NULL);
     if (!p->root->builds)
         p->is_out_of_memory = 1;
     if (!p->root->folder[0]) /* the template is missing, which reading it reports */
         return;
-    lii_samconfig_read(p, o->config_env ? o->config_env : "default", &p->root->config);
+    lii_samconfig_read(p, o->config_env ? o->config_env : "default", input->skips_deploy, &p->root->config);
     read_serverless_region(p);
     lii_project_read_cdk_environment(p);
 }
@@ -254,7 +254,7 @@ static void read_project(li_project *p, const li_private_project_input *input, c
     }
     for (i = 0; i < p->n_roots; i++) {
         p->root = &p->roots[i];
-        read_root(p, o);
+        read_root(p, input, o);
     }
     lii_roots_check_configs(p, o->env_file != NULL);
     if (!(p->flags & LI_PROJECT_CONFIG_ONLY) && !p->is_out_of_memory) {

@@ -39,6 +39,8 @@ typedef struct lii_code_location {
 typedef struct lii_samconfig {
     cJSON *parameters; /* NAME=VALUE strings, of which later ones take precedence */
     int n_parameters;
+    int has_skipped_parameters; /* in the section deploy */
+    char sources[2000];         /* as li_private_project_get_parameter_sources returns them */
     char stack_name[150]; /* as a parameter: AWS::StackName=NAME. Like the next two, it is "" if the file has none */
     char env_vars[LII_PATH_SIZE];
     char path[LII_PATH_SIZE + 20];
@@ -116,7 +118,7 @@ void lii_project_find(li_project *p, const char *path);
 void lii_project_read_cdk_environment(li_project *p); /* adds the current root's stacks to cdk_account and cdk_region */
 
 /* ---- samconfig.c */
-void lii_samconfig_read(li_project *p, const char *environment, lii_samconfig *out);
+void lii_samconfig_read(li_project *p, const char *environment, int skips_deploy, lii_samconfig *out);
 
 /* ---- toml.c: NULL: see why */
 cJSON *lii_toml_read(const char *text, char *why, size_t size);

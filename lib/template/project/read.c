@@ -151,8 +151,16 @@ static li_status read_text(project_reader *r, const char *text, size_t len, li_t
     return status;
 }
 
+/* A user whose samconfig has the missing parameter would wonder why it is missing. */
 static void take_diagnostic(li_project *p, const char *path, lii_diagnostic d)
 {
+    char remedy[400];
+
+    if (d.code == LII_PROBLEM_MISSING_PARAMETER && d.remedy && p->root->config.has_skipped_parameters) {
+        snprintf(remedy, sizeof remedy, "%.200s. The parameters in samconfig's section deploy are %s", d.remedy,
+                 lii_project_option_name(p, "used only with --config-env", "not used in tests"));
+        d.remedy = remedy;
+    }
     d.file = path;
     lii_project_add_diagnostic(p, &d);
 }

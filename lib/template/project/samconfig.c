@@ -18,6 +18,7 @@ typedef struct config_reader {
     lii_samconfig *out;
     const char *path; /* of the file that is being read */
     int n_files;
+    int skips_deploy;
 } config_reader;
 
 #define complain(r, ...) lii_project_add_problem((r)->project, 1, (r)->path, 0, 0, __VA_ARGS__)
@@ -215,9 +216,54 @@ static void add_overrides(config_reader *r, const cJSON *overrides, int depth)
 
 /* ---- the whole file */
 
+/* Adds a line with the names of the parameters from index `first` on. Their values may be secret. */
+static void note_source(config_reader *r, const char *environment, const char *command, int first)
+{
+    char *sources = r->out->sources;
+    char names[200] = "";
+    const cJSON *each;
+
+    for (each = cJSON_GetArrayItem(r->out->parameters, first); each; each = each->next) {
+        int len = (int)strcspn(each->valuestring, "=");
+
+        if (strlen(names) + (size_t)len + sizeof ", , ..." > sizeof names) {
+            strcat(names, ", ...");
+            break;
+        }
+        snprintf(names + strlen(names), sizeof names - strlen(names), "%s%.*s", names[0] ? ", " : "", len,
+                 each->valuestring);
+    }
+    if (names[0])
+        snprintf(sources + strlen(sources), sizeof r->out->sources - strlen(sources),
+                 "Parameters from [%.30s.%s] in %.300s: %s\n", environment, command, r->out->path, names);
+}
+
+static void read_values(config_reader *r, const char *environment, const char *command, const cJSON *settings)
+{
+    int n_before = r->out->n_parameters;
+
+    add_overrides(r, lii_member(settings, "parameter_overrides"), 0);
+    note_source(r, environment, command, n_before);
+    if (lii_member_text(settings, "env_vars")[0])
+        resolve_path(r, lii_member_text(settings, "env_vars"), r->out->env_vars);
+}
+
+/* `sam deploy --guided` writes the live system's hosts and URLs there, which a schedule would then call. */
+static void skip_deployed_values(config_reader *r, const cJSON *settings)
+{
+    char *sources = r->out->sources;
+
+    r->out->has_skipped_parameters = lii_member(settings, "parameter_overrides") != NULL;
+    if (r->out->has_skipped_parameters)
+        snprintf(sources + strlen(sources), sizeof r->out->sources - strlen(sources),
+                 "The deployed stack's parameters, from [default.deploy] in %.300s, are not used. To use them, pass "
+                 "--config-env default.\n",
+                 r->out->path);
+}
+
 /* Later commands take precedence: the settings for all commands, those of `sam deploy`, and then those of `sam
  * local`. */
-static void read_environment(config_reader *r, const cJSON *environment)
+static void read_environment(config_reader *r, const cJSON *config, const char *environment)
 {
     static const char *const commands[] = { "global", "deploy", "local_invoke", "local_start_lambda",
                                             "local_start_api" };
@@ -225,15 +271,16 @@ static void read_environment(config_reader *r, const cJSON *environment)
     size_t i;
 
     for (i = 0; i < sizeof commands / sizeof commands[0]; i++) {
-        settings = lii_member(lii_member(environment, commands[i]), "parameters");
-        add_overrides(r, lii_member(settings, "parameter_overrides"), 0);
+        settings = lii_member(lii_member(lii_member(config, environment), commands[i]), "parameters");
+        if (r->skips_deploy && strcmp(commands[i], "deploy") == 0)
+            skip_deployed_values(r, settings);
+        else
+            read_values(r, environment, commands[i], settings);
         if (lii_member_text(settings, "stack_name")[0])
             snprintf(r->out->stack_name, sizeof r->out->stack_name, "AWS::StackName=%s",
                      lii_member_text(settings, "stack_name"));
         if (lii_member_text(settings, "region")[0])
             snprintf(r->out->region, sizeof r->out->region, "%s", lii_member_text(settings, "region"));
-        if (lii_member_text(settings, "env_vars")[0])
-            resolve_path(r, lii_member_text(settings, "env_vars"), r->out->env_vars);
     }
 }
 
@@ -266,10 +313,10 @@ static void note_stack_name(lii_samconfig *config)
         snprintf(config->chosen_name, sizeof config->chosen_name, "%s", pair + strlen(prefix));
 }
 
-void lii_samconfig_read(li_project *p, const char *environment, lii_samconfig *out)
+void lii_samconfig_read(li_project *p, const char *environment, int skips_deploy, lii_samconfig *out)
 {
     static const char *const names[] = { "samconfig.toml", "samconfig.yaml", "samconfig.yml", NULL };
-    config_reader r = { .project = p, .out = out, .path = out->path };
+    config_reader r = { .project = p, .out = out, .path = out->path, .skips_deploy = skips_deploy };
     int is_default = strcmp(environment, "default") == 0;
     int i;
     cJSON *config;
@@ -288,7 +335,12 @@ void lii_samconfig_read(li_project *p, const char *environment, lii_samconfig *o
     config = read_document(&r);
     if (config && !is_default && !cJSON_IsObject(lii_member(config, environment)))
         complain_of_environment(&r, config, environment);
-    read_environment(&r, lii_member(config, environment));
+    read_environment(&r, config, environment);
     note_stack_name(out);
     cJSON_Delete(config);
+}
+
+const char *li_private_project_get_parameter_sources(const li_project *p, size_t i)
+{
+    return p && i < p->n_roots ? p->roots[i].config.sources : NULL;
 }

@@ -173,7 +173,7 @@ def placeholders_fit_their_constraints():
     parameters |= {"PGiven": {"Type": "String"}, "PConfig": {"Type": "String"}, "PDefault": {"Type": "String", "Default": "d"}}
     show = function("import os\ndef handler(e, c): return dict(os.environ)", Environment={"Variables": {name: {"Ref": name} for name in parameters}})
     folder = Folder({"template.json": template(parameters, Show=show),
-                     "samconfig.toml": 'version = 0.1\n[default.deploy.parameters]\nparameter_overrides = "PConfig=c"'})
+                     "samconfig.toml": 'version = 0.1\n[default.global.parameters]\nparameter_overrides = "PConfig=c"'})
     with folder.start("--parameter", "PGiven=g") as dev:
         values = invoke(dev, "Show")
         [listed] = re.findall(r"get placeholders.*--parameter NAME=VALUE.*((?:\n    .*)+)", dev.read_log())
@@ -217,6 +217,22 @@ def samconfig_has_the_port_of_the_api():
     yaml = "version: 0.1\ndefault:\n  local_start_api:\n    parameters:\n      port: '5400' # ours\nprod:\n  port: 1"
     for config in ({"samconfig.toml": toml}, {"samconfig.yaml": yaml}):
         assert "--api-listen 127.0.0.1:5400" in Folder({"template.json": HELLO, **config}).run("--dry-run")
+
+
+def the_parameters_of_the_deployed_stack_need_config_env():
+    names = "Url", "Hook", "Size", "AWS::StackName", "AWS::Region"
+    show = function("pass", Description={"Fn::Join": [" ", [{"Ref": name} for name in names]]}, Environment={"Variables": {"FROM": "template"}})
+    parameters = {"Url": {"Type": "String", "Default": "sandbox"}, "Hook": {"Type": "String"}, "Size": {"Type": "String"}}
+    config = ('[default.global.parameters]\nparameter_overrides = "Size=small"\n[default.deploy.parameters]\nstack_name = "shop"\n'
+              'region = "eu-west-1"\nparameter_overrides = "Url=live Hook=partner"\n')
+    folder = Folder({"template.json": template(parameters, Show=show), "samconfig.toml": config})
+    assert '"sandbox fake-hook small shop eu-west-1"' in folder.run("--dry-run")
+    assert '"live partner small shop eu-west-1"' in folder.run("--dry-run", "--config-env", "default")
+    with folder.start() as dev:
+        dev.wait_for_log(r"\[default.deploy\] in \S.*samconfig.toml, are not used. To use them, pass --config-env default")
+    with ServerProcess([CLI + "d", "--template", "template.json"], cwd=folder.path, env=folder.env) as server:
+        server.wait_for_log(r"Parameters from \[default.global\] in .*: Size\nParameters from \[default.deploy\] in .*samconfig.toml: Url, Hook\n")
+        assert "partner" not in server.read_log()
 
 
 def the_runtime_client_of_java_is_supplied():
@@ -306,6 +322,7 @@ if __name__ == "__main__":
             the_project_nearest_the_top_wins, placeholders_fit_their_constraints, missing_code_is_built_at_each_start_and_save,
             nothing_is_installed_without_consent, a_failed_installation_prints_commands_that_work,
             code_of_an_earlier_build_is_built_only_after_a_save, samconfig_has_the_port_of_the_api,
+            the_parameters_of_the_deployed_stack_need_config_env,
             the_runtime_client_of_java_is_supplied,
             an_old_python_on_the_path_installs_nothing,
             odd_settings_cause_no_traceback,

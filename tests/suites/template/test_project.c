@@ -4,6 +4,7 @@
 #include <ftw.h>
 #include <lambdainvoke/project.h>
 #include <lambdainvoke/services.h>
+#include <lambdainvoke/test.h>
 #include <limits.h>
 #include <sys/stat.h>
 
@@ -321,6 +322,24 @@ START_TEST(test_the_caller_takes_precedence_over_samconfig)
     t.options.config_env = "prod";
     ck_assert_int_eq(read_at(""), LI_E_INVALID);
     ck_assert_str_eq(t.err.text, "samconfig.yaml: config_env prod: the file has no such environment; it has: default");
+}
+END_TEST
+
+START_TEST(test_a_test_takes_only_the_name_and_the_region_of_the_deployed_stack)
+{
+    li_function_info info = { .size = sizeof info };
+    li_engine *test;
+
+    save("samconfig.toml", "[default.deploy.parameters]\nstack_name = 'shop'\nregion = 'eu-west-1'\n"
+                           "parameter_overrides = 'Stage=live'\n");
+    save("template.yaml", "Parameters: {Stage: {Type: String, Default: sandbox}}\n" HEAD FUNCTION(
+                              "F", "InlineCode: x, FunctionName: !Sub '${AWS::StackName}-${Stage}-${AWS::Region}'"));
+    ck_assert_int_eq(li_test_open(&test, t.folder, NULL, &t.err), LI_OK);
+    ck_assert_int_eq(li_function_describe(test, "shop-sandbox-eu-west-1", LI_Z, NULL, 0, &info, NULL), LI_OK);
+    li_test_free(test);
+    save("template.yaml", "Parameters: {Stage: {Type: String}}\n" HEAD FUNCTION("F", "FunctionName: !Ref Stage"));
+    ck_assert_int_eq(li_test_open(&test, t.folder, NULL, &t.err), LI_E_INVALID);
+    HAS(t.err.text, "section deploy are not used in tests");
 }
 END_TEST
 
@@ -774,7 +793,7 @@ START_TEST(test_a_save_during_a_read_does_not_mix_two_versions_of_a_template)
 {
     const char *paths[] = { t.folder };
     int n_saves = 0;
-    const li_private_project_input input = { paths, 1, spoil_template, &n_saves, NULL, NULL };
+    const li_private_project_input input = { paths, 1, spoil_template, &n_saves, NULL, NULL, 0 };
 
     save("template.yaml", "Parameters: {P: {Type: 'AWS::SSM::Parameter::Value<String>', Default: /p}}\n" HEAD RESOURCE(
                               "Jobs", "SQS::Queue", "QueueName: !Ref P"));
@@ -819,6 +838,7 @@ Suite *suite_project(void)
     tcase_add_test(all, test_errors_are_described_with_their_lines);
     tcase_add_test(all, test_an_undeclared_parameter_is_an_error_that_lists_the_declared_ones);
     tcase_add_test(all, test_the_caller_takes_precedence_over_samconfig);
+    tcase_add_test(all, test_a_test_takes_only_the_name_and_the_region_of_the_deployed_stack);
     tcase_add_test(all, test_the_stacks_of_cdk_share_exports_parameters_and_assets);
     tcase_add_test(all, test_the_stacks_of_cdk_do_not_share_a_logical_id);
     tcase_add_test(all, test_the_stacks_of_cdk_cannot_share_a_name_unless_one_is_a_leftover);
