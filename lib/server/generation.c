@@ -163,6 +163,8 @@ static li_status open_data(server *s, li_engine_options *options, li_error *err)
 
     if (o->queue && !o->data && strncmp(o->queue, "postgres", 8) == 0)
         return li_part_open(parts, n_parts, o->queue, LI_Z, NULL, &options->queue, &options->store, err);
+    if (o->data)
+        record_hide_files(o);
     return li_part_open_data(parts, n_parts, o->queue, o->data, NULL, &options->queue, &options->store, err);
 }
 

@@ -43,7 +43,7 @@ static size_t measure(const li_template *t)
         size += size_of(p->out.text) + size_of(p->diagnostic.resource) + size_of(p->diagnostic.effect) +
                 size_of(p->diagnostic.remedy) + size_of(p->diagnostic.subject) + size_of(p->diagnostic.declaration);
     }
-    size += size_of(t->parameter_names) + size_of(t->empty_parameters);
+    size += size_of(t->parameter_names) + size_of(t->empty_parameters) + size_of(t->secrets_json);
     return size + size_of(t->import_names) + size_of(t->facts_json) + 1;
 }
 
@@ -93,6 +93,7 @@ void lii_template_keep(li_template *t)
     }
     t->empty_parameters = take(&texts, t->empty_parameters);
     t->parameter_names = take(&texts, t->parameter_names);
+    t->secrets_json = take(&texts, t->secrets_json);
     t->import_names = take(&texts, t->import_names);
     t->facts_json = take(&texts, t->facts_json);
     lii_tree_fini(&t->tree);

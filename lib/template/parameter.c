@@ -240,6 +240,7 @@ static lii_node *read_value(li_template *t, const lii_node *rules, const lii_nod
     lii_node *value = find_in_ssm(t, type, text);
     const lii_node *each;
 
+    lii_secrets_note_parameter(t, rules, value ? value : text);
     if (value)
         return value;
     value = is_list ? split(t, text) : text;
@@ -248,6 +249,7 @@ static lii_node *read_value(li_template *t, const lii_node *rules, const lii_nod
     value->state = text->state;
     if (value->is_unknown)
         return value;
+    lii_secrets_note_parameter(t, rules, value); /* the items of a list */
     for (each = lii_tree_first_of(value); each; each = lii_tree_next_of(value, each)) {
         lii_node plain = lii_tree_node(LII_TEXT, lii_unmark(t, each->text), each);
 

@@ -102,6 +102,9 @@ static inline const char *lii_call_marked_input(const li_template_call *call)
 /* The names of a template's parameters as a JSON list, or NULL if reading ended before them. */
 const char *lii_template_get_parameters(const li_template *t);
 
+/* A JSON object whose keys are the texts that NoEcho makes secret, or NULL if there are none. */
+const char *lii_template_get_secrets(const li_template *t);
+
 /* A JSON object whose keys are the exports that a template has imported, or NULL if there are none. */
 const char *lii_template_get_imports(const li_template *t);
 

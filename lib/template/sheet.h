@@ -112,6 +112,8 @@ struct li_template {
     const char *empty_parameters; /* as li_private_template_get_empty_parameters returns them */
     lii_node *imports;            /* its keys are the names of Fn::ImportValue; NULL: there were none */
     const char *import_names;     /* the same as JSON */
+    lii_node *secrets;            /* its keys are the texts of secret.c; NULL: there are none */
+    const char *secrets_json;     /* the same */
     lii_node *facts;              /* about permissions; see permission/permission.h */
     const char *facts_json;       /* the same */
     lii_node *managed;            /* its keys are the managed policies that facts has dealt with */
@@ -131,6 +133,12 @@ struct li_template {
     int is_partial;      /* something that is not read may add resources */
     int has_loops;       /* that of AWS::LanguageExtensions */
 };
+
+/* ---- secret.c */
+
+void lii_secrets_note_parameter(li_template *t, const lii_node *rules, const lii_node *value);
+void lii_secrets_note_encoding(li_template *t, const char *plain, const char *encoded);
+void lii_secrets_note_parts(li_template *t, const char *whole, const lii_node *parts);
 
 /* ---- say.c, template.c */
 /* Whether problems may name the options of lambdainvoked. */

@@ -554,6 +554,7 @@ li_status lii_template_read_stack(const char *text, size_t len, const li_templat
         read_all(t, text, len);
         write_inputs(t);
         list_all(t);
+        t->secrets_json = t->secrets ? lii_tree_json(&t->tree, t->secrets) : NULL;
     }
     if (t->tree.status != LI_OK) {
         status = t->tree.status;

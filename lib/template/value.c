@@ -244,6 +244,7 @@ static lii_node *take_split(li_template *t, const lii_node *args, const lii_node
     for (c = list->first->next->text; (end = strstr(c, list->first->text)) != NULL; c = end + len)
         lii_tree_add(&t->tree, out, text_node(t, at, lii_tree_copy(&t->tree, c, (size_t)(end - c))));
     lii_tree_add(&t->tree, out, text_node(t, at, c));
+    lii_secrets_note_parts(t, list->first->next->text, out);
     return out;
 }
 

@@ -24,6 +24,7 @@ lii_node *lii_take_base64(li_template *t, const lii_node *args, const lii_node *
     }
     copy = out.data ? lii_tree_format(&t->tree, "%.*s", (int)out.len, out.data) : "";
     lii_buf_fini(&out);
+    lii_secrets_note_encoding(t, value->text, copy);
     return lii_tree_new(&t->tree, LII_TEXT, copy, at);
 }
 

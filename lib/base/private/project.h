@@ -34,6 +34,9 @@ struct li_template;
 LI_API const char *li_private_template_get_facts(const struct li_template *t);
 /* The names of the parameters that have an empty Default and no given value, as a JSON list. */
 LI_API const char *li_private_template_get_empty_parameters(const struct li_template *t);
+/* Returns a copy of a text, or of a valid JSON document, with **** for the values of NoEcho parameters. The caller frees
+ * it. NULL: out of memory. */
+LI_API char *li_private_project_mask(const struct li_project *project, const char *text, int is_json);
 /* The diagnostic behind li_project_get_problem, or NULL after the last. */
 LI_API const struct lii_diagnostic *li_private_project_get_diagnostic(const struct li_project *project, size_t i);
 /* Why the last li_project_locate_code has found no code that can run. It has no place and no resource, and lives as long

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import json
+import os
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -29,7 +30,8 @@ class DryRun:
     def __init__(self, server_options: list[str]) -> None:
         lenient = [word for word in server_options if word != "--strict"]
         command = [processes.find_beside("lambdainvoked"), *lenient, "--queue=memory:", "--keep-going", "--dry-run"]
-        with processes.started(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as child:
+        environment = os.environ | {"_LAMBDAINVOKE_UNMASKED": "1"}  # a NoEcho value may be a part of a path
+        with processes.started(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as child:
             output, _ = child.communicate()
         lines = output.decode(errors="surrogateescape").split("\n")
         # A decimal number stays text, because the allowed value 3.10 is not 3.1.

@@ -11,6 +11,15 @@ from .terminal import Refusal
 SECRET = ("--queue", "--endpoint")
 
 
+def _hide_value(option: str, value: str) -> str:
+    """Any parameter may have NoEcho. A pseudo parameter and a reference to an output are no secret."""
+    if option in SECRET:
+        return "..."
+    name, _, given = value.partition("=")
+    is_secret = option == "--parameter" and given and not name.startswith("AWS::") and not given.startswith("Fn::Output:")
+    return f"{name}=..." if is_secret else value
+
+
 @dataclass
 class Options:
     paths: list[str] = field(default_factory=list)
@@ -75,11 +84,11 @@ class Options:
     def without_secrets(self) -> list[str]:
         shown = []
         for index, word in enumerate(self.server):
-            name, is_joined, _ = word.partition("=")
-            if is_joined and name in SECRET:
-                word = f"{name}=..."
-            elif index > 0 and self.server[index - 1] in SECRET:
-                word = "..."
+            name, is_joined, value = word.partition("=")
+            if is_joined and name.startswith("--"):
+                word = f"{name}={_hide_value(name, value)}"
+            elif index > 0:
+                word = _hide_value(self.server[index - 1], word)
             shown.append(word)
         return shown
 

@@ -172,6 +172,8 @@ int template_replace(project *proj, generation *running); /* by the result of te
 void template_recreate(project *proj); /* applies the templates, and creates their resources in other services again */
 
 /* ---- record.c: what the template has created, in template.json with --data, or in the database of a cluster */
+/* Takes the files of --data away from other users. Those of release 0.9 have the umask's mode. */
+void record_hide_files(const server_options *o);
 /* Replaces a file in --data, so that a crash leaves either the old or the new one. */
 li_status record_write_file(const server_options *o, const char *name, li_slice text, li_error *err);
 /* creates g->stack, or brings it up to date */

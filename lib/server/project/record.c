@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -24,6 +25,23 @@ static FILE *create_private_file(const char *path)
     if (fd >= 0 && !file)
         close(fd);
     return file;
+}
+
+void record_hide_files(const server_options *o)
+{
+    static const char *const names[] = { "lambdainvoke.db", "lambdainvoke.db-wal", "lambdainvoke.db-shm",
+                                         "template.json" };
+    char path[PATH_MAX];
+    struct stat info;
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        snprintf(path, sizeof path, "%s/%s", o->data, names[i]);
+        if (stat(path, &info) != 0 || !(info.st_mode & S_IRWXO))
+            continue;
+        if (chmod(path, info.st_mode & (S_IRWXU | S_IRWXG)) != 0)
+            log_line(LI_LOG_WARN, "all users can read %s, which may hold secrets, and its mode cannot be changed: %s",
+                     path, strerror(errno));
+    }
 }
 
 li_status record_write_file(const server_options *o, const char *name, li_slice text, li_error *err)

@@ -266,6 +266,17 @@ static void print_text(const char *name, const char *text)
     putchar('"');
 }
 
+/* `lambdainvoke dev` reads a dry run of its own, and needs the real paths and names. */
+static void print_json(const li_project *p, const char *before, const char *json)
+{
+    char *shown = getenv("_LAMBDAINVOKE_UNMASKED") ? strdup(json) : li_private_project_mask(p, json, 1);
+
+    if (!shown)
+        log_line(LI_LOG_ERROR, "out of memory: the dry run is incomplete");
+    printf("%s%s", before, shown ? shown : "null");
+    free(shown);
+}
+
 /* The number of calls tells `lambdainvoke dev` which of the printed calls belong to this template. */
 static void print_for_launcher(const li_project *p, size_t index)
 {
@@ -274,7 +285,7 @@ static void print_for_launcher(const li_project *p, size_t index)
 
     while (li_template_get_call(template, n_calls))
         n_calls++;
-    printf("{\"Permissions\":%s", li_private_template_get_facts(template));
+    print_json(p, "{\"Permissions\":", li_private_template_get_facts(template));
     print_text("File", li_project_get_path(p, index));
     printf(",\"EmptyParameters\":%s", li_private_template_get_empty_parameters(template));
     printf(",\"Calls\":%zu}\n", n_calls);
@@ -344,9 +355,9 @@ int template_print(project *proj, generation *stored)
         if (call->reason)
             print_text("Reason", call->reason);
         if (call->input)
-            printf(",\"Input\":%s", call->input);
+            print_json(p, ",\"Input\":", call->input);
         if (call->code)
-            printf(",\"Code\":%s", call->code);
+            print_json(p, ",\"Code\":", call->code);
         if (proj->context->options.keeps_going && li_private_call_is_literal(call))
             printf(",\"IsLiteral\":true");
         puts("}");

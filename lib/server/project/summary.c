@@ -8,20 +8,28 @@
 
 #include "server/common/cluster_url.h"
 #include "base/private.h"
+#include "base/slice.h"
 #include "server/project/problems.h"
 
 enum { FUNCTIONS_LISTED = 20 };
 
 static printed_set summary_items; /* of the last summary */
 
-static void print_list(const char *label, const cJSON *list)
+/* For a text of the template, which may have the value of a NoEcho parameter. */
+static void print_masked(const project *proj, const char *before, const char *text)
+{
+    char *masked = li_private_project_mask(proj->templates, text, 0);
+
+    printf("%s%s", before, masked ? masked : "?");
+    free(masked);
+}
+
+static void print_list(const project *proj, const char *label, const cJSON *list)
 {
     const cJSON *each;
 
     cJSON_ArrayForEach(each, list) {
-        fputs(each == list->child ? label : " or ", stdout);
-        if (cJSON_IsString(each))
-            fputs(each->valuestring, stdout);
+        print_masked(proj, each == list->child ? label : " or ", cJSON_IsString(each) ? each->valuestring : "");
     }
 }
 
@@ -48,7 +56,7 @@ static void print_route_notes(const project *proj, const cJSON *options)
     const char *service = member_text(options, member_text(options, "uri")[0] ? "uri" : "integrationSubtype");
 
     if (service[0])
-        printf(" calls %s", service);
+        print_masked(proj, " calls ", service);
     if (cJSON_HasObjectItem(options, "mock"))
         printf(" (mock)");
     if (has_stand_ins && strcmp(unsupported, LII_WEB_ACL_REFUSAL) == 0)
@@ -64,15 +72,22 @@ static void print_route_notes(const project *proj, const cJSON *options)
         printf(" (JWT: responds with 501)");
     } else if (jwt) {
         printf(" (JWT, signature not verified");
-        print_list("; iss ", cJSON_GetObjectItemCaseSensitive(jwt, "issuers"));
-        print_list("; aud ", cJSON_GetObjectItemCaseSensitive(jwt, "audience"));
-        print_list("; scope ", cJSON_GetObjectItemCaseSensitive(jwt, "scopes"));
+        print_list(proj, "; iss ", cJSON_GetObjectItemCaseSensitive(jwt, "issuers"));
+        print_list(proj, "; aud ", cJSON_GetObjectItemCaseSensitive(jwt, "audience"));
+        print_list(proj, "; scope ", cJSON_GetObjectItemCaseSensitive(jwt, "scopes"));
         putchar(')');
     }
     if (keys && cJSON_IsString(keys->child))
         print_key(options, keys->child->valuestring, has_stand_ins);
     if (unsupported[0])
         printf(" (not supported: responds with 501)");
+}
+
+/* A webhook's path may be its secret. */
+static void print_url(const project *proj, li_slice method, const char *address, const char *path)
+{
+    printf("%.*s ", (int)method.len, method.ptr);
+    print_masked(proj, address, path);
 }
 
 /* METHOD and address of a route. */
@@ -87,11 +102,11 @@ static void print_route(const project *proj, const cJSON *options, int is_socket
     else if (is_socket)
         printf("%s ws%s", key, d->address + 4);
     else if (path)
-        printf("%.*s %s%s", (int)(path - key) - 1, key, d->address, path);
+        print_url(proj, (li_slice){ key, (size_t)(path - key) - 1 }, d->address, path);
     else if (key[0])
         printf("ANY %s/", d->address);
     else
-        printf("%s %s%s", member_text(options, "method"), d->address, member_text(options, "path"));
+        print_url(proj, lii_slice(member_text(options, "method"), LI_Z), d->address, member_text(options, "path"));
     print_route_notes(proj, options);
 }
 
@@ -151,7 +166,7 @@ static void print_mapping(const project *proj, const char *address, const char *
 
     if (strstr(arn, ":kinesis:"))
         stream = strstr(arn, ":stream/");
-    printf("    event source %s", arn);
+    print_masked(proj, "    event source ", arn);
     if (proj->context->options.admin && stream && !endpoints_find(&proj->context->options, "kinesis"))
         printf(": curl -d hello '%s/_lambdainvoke/streams/%s/records?key=a'", address, stream + 8);
     if (proj->context->options.admin && queue && !endpoints_find(&proj->context->options, "sqs"))
@@ -351,7 +366,9 @@ static void print_output(const project *proj, const cJSON *item)
 
     lii_buf_init(&value, &lii_malloc_allocator);
     if (cluster_url_replace(&value, given, url) == LI_OK) {
-        printf("%s = %s\n", member_text(item, "LogicalId"), value.data);
+        fputs(member_text(item, "LogicalId"), stdout);
+        print_masked(proj, " = ", value.data);
+        putchar('\n');
         if (strncmp(value.data, url, strlen(url)) == 0)
             print_browser_url(proj, value.data + strlen(url));
     }

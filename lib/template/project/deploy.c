@@ -36,7 +36,9 @@ static void add_report(void *user, size_t index, const li_template_call *call, l
 {
     const project_apply *state = user;
     li_project *p = state->project;
+    char effect[LII_DIAGNOSTIC_SIZE];
 
+    lii_mask_diagnostic(p, &d, effect);
     index = call ? state->order[index] : 0;
     d.file = p->paths.items[index];
     lii_apply_tell_caller(&state->given, index, call, &d);

@@ -56,9 +56,9 @@ static project_problem *copy_texts(const char **texts[], size_t n)
 
 void lii_project_add_diagnostic(li_project *p, const lii_diagnostic *given)
 {
-    char whole[LII_DIAGNOSTIC_SIZE];
+    char whole[LII_DIAGNOSTIC_SIZE], effect[LII_DIAGNOSTIC_SIZE];
     lii_diagnostic d = *given;
-    const char *text = lii_diagnostic_format(&d, whole);
+    const char *text = NULL;
     const char **texts[] = { &text, &d.file, &d.resource, &d.effect, &d.remedy, &d.subject, &d.declaration };
     int is_error = d.kind == LII_DIAGNOSTIC_ERROR;
     project_problem *problem;
@@ -67,6 +67,8 @@ void lii_project_add_diagnostic(li_project *p, const lii_diagnostic *given)
         p->n_errors++;
     if ((is_error ? p->n_errors : p->problems.n) > PROBLEMS_MAX)
         return;
+    lii_mask_diagnostic(p, &d, effect);
+    text = lii_diagnostic_format(&d, whole);
     problem = copy_texts(texts, sizeof texts / sizeof texts[0]);
     if (!lii_project_append(p, &p->problems, problem) || !problem) {
         free(problem);
@@ -336,6 +338,7 @@ void li_project_free(li_project *p)
     free((void *)p->files.items);
     lii_json_map_free(p->file_set);
     lii_json_map_free(p->parameters);
+    lii_json_map_free(p->secrets);
     lii_json_map_free(p->owners);
     lii_json_map_free(p->stored);
     while (p->n_roots > 0) {

@@ -89,6 +89,7 @@ struct li_project {
     lii_json_map *file_set;
     lii_json_map *exports; /* while the templates are read: the Value of each key that one stack passes to the others */
     lii_json_map *parameters; /* those that the templates declare */
+    lii_json_map *secrets;    /* its keys are the texts that mask.c hides; NULL: there are none */
     cJSON *variables;         /* of the file of environment variables; NULL: none */
     lii_code_source source;
     lii_code_location location;
@@ -116,6 +117,11 @@ const li_template_call *lii_project_next_call(const li_project *p, lii_call_curs
 /* ---- find.c: adds the paths of the current root, and sets its folder */
 void lii_project_find(li_project *p, const char *path);
 void lii_project_read_cdk_environment(li_project *p); /* adds the current root's stacks to cdk_account and cdk_region */
+
+/* ---- mask.c */
+void lii_mask_add_secrets(li_project *p, const li_template *t); /* t may be NULL */
+void lii_mask_diagnostic(const li_project *p, lii_diagnostic *d,
+                         char out[LII_DIAGNOSTIC_SIZE]); /* out may get its effect */
 
 /* ---- samconfig.c */
 void lii_samconfig_read(li_project *p, const char *environment, int skips_deploy, lii_samconfig *out);

@@ -175,6 +175,7 @@ static void take_results(project_reader *r, const char *path, const li_template 
     const cJSON *each;
     size_t i;
 
+    lii_mask_add_secrets(r->project, read);
     for (i = 0; (problem = lii_template_get_diagnostic(read, i)) != NULL; i++)
         if (problem->kind == LII_DIAGNOSTIC_ERROR || !is_other_broken)
             take_diagnostic(r->project, path, *problem);

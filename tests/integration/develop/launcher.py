@@ -143,6 +143,11 @@ def the_printed_line_works_and_options_win():
         said = folder.run(*words, status=2)
         assert "path comes first" in said and "found the" not in said and "hunter2" not in said, said
     assert "hunter2" not in folder.run("--dry-run", "--endpoint", "rabbitmq=amqp://me:hunter2@127.0.0.1:1")
+    secret = {"Password": {"Type": "String", "NoEcho": True}}
+    folder.save("template.json", template(secret, Hello=function("pass", Description={"Ref": "Password"})))
+    for words in (["--parameter", "Password=hunter2"], ["--parameter=Password=hunter2"]):
+        said = folder.run("--dry-run", *words)
+        assert "Password=..." in said and '"Description":"****"' in said and "hunter2" not in said, said
     folder.save("template.json", NOTES)
     assert "starting the emulator" not in folder.run("--dry-run", "--emulator=http://127.0.0.1:1")
 
