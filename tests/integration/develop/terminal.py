@@ -131,9 +131,9 @@ def check_invocations():
 
 def count_lines(n, *options):
     """Returns how many of n invocations have a line, and how many are said to be left out. They come in one burst and need no process, because
-    the function has no code."""
-    every_minute = "EventInvokeConfig: {MaximumRetryAttempts: 0}\nEvents: {A: {Type: Schedule, Properties: {Schedule: rate(1 minute)}}}"
-    with Project(files(function("Work", every_minute, code=IN_S3)), *options, clock="virtual") as p:
+    the handler is in C."""
+    every_minute = "Handler: c:fail\nEventInvokeConfig: {MaximumRetryAttempts: 0}\nEvents: {A: {Type: Schedule, Properties: {Schedule: rate(1 minute)}}}"
+    with Project(files(function("Work", every_minute)), "--handlers", os.path.join(BUILD, "examples", "handlers.so"), *options, clock="virtual") as p:
         post(p, "/_lambdainvoke/clock", {"advance_ms": n * 60000 + 30000})
     p.next_match("^never$")
     return len(invocation_lines(p)), sum(int(n) for n in re.findall(r"left out the lines of (\d+) invocations, of which \1 failed", "".join(p.seen)))
