@@ -79,6 +79,7 @@ const has_value = (selector, value) => page.waitForFunction((s, v) => document.q
 const find_button = (text, within = "body") =>
   page.waitForFunction((s, t) => [...document.querySelectorAll(`${s} button:enabled`)].find((e) => e.textContent === t), {}, within, text);
 const press = async (text, within) => (await find_button(text, within)).evaluate((e) => e.click());
+const follow = async (selector) => (await page.waitForSelector(selector)).evaluate((e) => e.click());
 const double_click = async (text, within) => (await find_button(text, within)).click({ count: 2 });
 const form_of = (field) => `form:has([name=${field}])`;
 async function type(selector, text) {
@@ -103,7 +104,7 @@ async function downloaded(label) {
     const original = URL.createObjectURL;
     window.saved = new Promise((resolve) => (URL.createObjectURL = (blob) => (resolve(blob), original(blob))));
   });
-  await (await page.waitForSelector(`button[aria-label='${label}']`)).evaluate((e) => e.click());
+  await follow(`button[aria-label='${label}']`);
   return Buffer.from(await page.evaluate(async () => [...new Uint8Array(await (await window.saved).arrayBuffer())]));
 }
 async function invoke(payload, expected) {
@@ -299,7 +300,7 @@ const stories = {
     await press("Purge pending events", "#confirm");
     await sees_rows("#ended", 2);
     await sees_rows("#waiting", 1);
-    await (await page.$("#ended a")).click();
+    await follow("#ended a");
     await sees("#outcome", "dropped");
     assert.doesNotMatch(await page.$eval("#view", (e) => e.textContent), /Redrive/);
   },
@@ -391,7 +392,7 @@ const stories = {
     assert.equal(await page.$("#log-cut"), null);
     assert.deepEqual([...(await downloaded("Download the response"))], [255, 0, 13, 10]);
     await open("payloads/invocations");
-    await page.click("#invocations a");
+    await follow("#invocations a");
     assert.deepEqual([...(await downloaded("Download the response"))], [255, 0, 13, 10]);
     await add_trigger("payloads", "schedule", `{"expression":"rate(9 days)","input":{"id":${BIG}}}`);
     await open("payloads/triggers");
@@ -400,7 +401,7 @@ const stories = {
     await send_events("payloads", 1, `{"name":${BIG}}`);
     await open("payloads/events");
     await sees("details pre", BIG);
-    await (await page.waitForSelector("#ended a")).click();
+    await follow("#ended a");
     await sees("#detail pre", BIG);
   },
   async "a simulated event matches its trigger"() {
@@ -488,6 +489,12 @@ const stories = {
     await api("DELETE", FUNCTIONS + "fail");
     await sees("#functions", "faildeleted");
     await sees("#view", "To redrive them, create the function again.");
+    await api("POST", OWN + "functions/echo/pause");
+    await send_events("echo", 1);
+    await api("DELETE", FUNCTIONS + "echo");
+    await sees("#functions", "echodeleted");
+    await follow("#functions [title=echo]");
+    await sees("#view", "Pending events: 1");
   },
 };
 
