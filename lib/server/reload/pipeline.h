@@ -88,7 +88,7 @@ typedef struct changes {
 
 #define CHANGES_EMPTY ((changes){ .sources = TEXT_SET_EMPTY, .bundles = TEXT_SET_EMPTY, .code = TEXT_SET_EMPTY })
 
-watch *watch_new(server_context *context); /* NULL: out of memory */
+watch *watch_new(runtimes *all); /* NULL: out of memory */
 int watch_get_fd(const watch *w);          /* -1: hot reload is unavailable, which has been logged */
 void watch_read(watch *w);                 /* when that descriptor is readable */
 void watch_read_unless_walking(void *w);   /* the same, for the threads that serve requests */

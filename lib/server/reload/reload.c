@@ -26,7 +26,7 @@ pipeline *reload_new(project *proj)
     pipeline *p = calloc(1, sizeof *p);
 
     if (p)
-        p->watch = watch_new(proj->context);
+        p->watch = watch_new(proj->runtimes);
     if (!p || !p->watch) {
         log_line(LI_LOG_ERROR, "out of memory");
         free(p);

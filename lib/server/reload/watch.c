@@ -255,15 +255,21 @@ static void note_event(watch *w, const struct inotify_event *event)
         note_path(w, change);
 }
 
-/* li_engine_external would be cheaper, but a quick function can write its file before the engine has counted it there.
- * No code is watched before there is an engine. */
+/* With mounts, the code is read-only. The server does not start the processes of --attach, so they have no mounts. */
+static int can_functions_write(const watch *w)
+{
+    return w->context->options.n_attached > 0 || !mounts_are_available(w->runtimes);
+}
+
+/* Whether a function is running that can write to its code. li_engine_external would be cheaper, but a quick function
+ * can write its file before the engine has counted it there. No code is watched before there is an engine. */
 static int is_any_running(const watch *w)
 {
     li_metrics metrics = LI_METRICS_INIT;
     generation *g;
     int is;
 
-    if (w->subjects[WATCH_CODE].count == 0)
+    if (w->subjects[WATCH_CODE].count == 0 || !can_functions_write(w))
         return 0;
     g = generation_take(w->context);
     is = li_metrics_get(g->engine, NULL, 0, &metrics) != LI_OK || metrics.concurrent_executions > 0;
@@ -329,13 +335,15 @@ static void resolve_port_file(watch *w, const char *given)
         snprintf(w->port_file, sizeof w->port_file, "%s/%.250s", real, name);
 }
 
-watch *watch_new(server_context *context)
+watch *watch_new(runtimes *all)
 {
+    server_context *context = all->context;
     watch *w = calloc(1, sizeof *w);
 
     if (!w)
         return NULL;
     w->context = context;
+    w->runtimes = all;
     w->fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
     if (w->fd < 0)
         log_line(LI_LOG_WARN, "hot reload is unavailable (inotify: %s); restart the server to apply changes",

@@ -38,6 +38,7 @@ typedef struct watched {
 struct watch {
     lii_buf wishes, next_wishes; /* of watch_want: a purpose in one byte, then a key and a path with their NULs */
     server_context *context;
+    runtimes *runtimes;
     int fd;
     char port_file[PATH_MAX + NAME_MAX]; /* the real path of --port-file; "": none */
 
@@ -52,7 +53,7 @@ struct watch {
     int has_new_layout; /* a folder or link has changed since the folders were walked */
     text_set written;   /* the files that functions were reported for */
     uint64_t due_ms;    /* of the monotonic clock; 0: nothing has happened */
-    int is_any_running; /* a function was running when the current events were read */
+    int is_any_running; /* a function without mounts was running when the current events were read */
     int is_building;    /* a build is running, and may write to the code */
     snapshot *snapshot; /* NULL: --poll is not given */
     uint64_t scan_ms;   /* when the next scan is due */
