@@ -31,7 +31,7 @@ void affected_note_save(pipeline *p, const char *path)
     char innermost[PATH_MAX] = "";
 
     for (size_t i = 0; find_project_folder(p, i, folder); i++)
-        if (sources_is_in_folder(path, folder) && strlen(folder) > strlen(innermost))
+        if (file_is_in_folder(path, folder) && strlen(folder) > strlen(innermost))
             strcpy(innermost, folder);
     set_add(&p->awaited.saved_projects, innermost);
 }
@@ -102,7 +102,7 @@ static int overlaps_saved_project(const pipeline *p, const char *folder)
     size_t index = 0;
 
     while ((saved = set_next(&p->awaited.saved_projects, &index)) != NULL)
-        if (sources_is_in_folder(folder, saved) || sources_is_in_folder(saved, folder))
+        if (file_is_in_folder(folder, saved) || file_is_in_folder(saved, folder))
             return 1;
     return 0;
 }

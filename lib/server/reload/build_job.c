@@ -45,7 +45,7 @@ void build_job_start(project *proj, build_job *job, char *const *arguments, cons
     job->is_followed = 0;
     job->wake_fd = proj->context->wake_fd;
     job->started_ms = clock_ms(CLOCK_MONOTONIC);
-    job->started_ns = sources_now_ns();
+    job->started_ns = file_now_ns();
     pthread_mutex_init(&job->lock, NULL);
     lii_buf_init(&job->output, &lii_malloc_allocator);
     options.arguments = (const char *const *)arguments;

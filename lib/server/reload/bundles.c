@@ -385,7 +385,7 @@ static int has_input_since(const bundle *b, uint64_t since_ns)
     struct stat info;
 
     while ((path = set_next(&b->inputs, &index)) != NULL) {
-        uint64_t ns = stat(path, &info) == 0 && !S_ISDIR(info.st_mode) ? sources_time_ns(&info.st_ctim) : 0;
+        uint64_t ns = stat(path, &info) == 0 && !S_ISDIR(info.st_mode) ? file_time_ns(&info.st_ctim) : 0;
 
         if (ns > since_ns && ns / 1000000 <= now_ms)
             return 1;

@@ -108,7 +108,7 @@ static void list_scripts(const pipeline *p)
 
 int commands_is_new_script(const pipeline *p, const char *path)
 {
-    return p->commands && sources_is_in_folder(path, p->commands->folder) && !set_has(&p->commands->scripts, path);
+    return p->commands && file_is_in_folder(path, p->commands->folder) && !set_has(&p->commands->scripts, path);
 }
 
 /* A save that has not started the command may still have repaired it. */
@@ -225,7 +225,7 @@ static void skip_first_run(pipeline *p, build *b)
     b->result = BUILD_SUCCEEDED;
     if (p->commands->edits.first_ns != 0)
         return;
-    p->commands->edits.first_ns = sources_now_ns();
+    p->commands->edits.first_ns = file_now_ns();
     list_scripts(p);
 }
 
@@ -343,7 +343,7 @@ void commands_watch(pipeline *p)
 
 void commands_watch_sources(pipeline *p, const char *folder)
 {
-    if (folder[0] && !sources_is_in_folder(folder, p->commands->folder))
+    if (folder[0] && !file_is_in_folder(folder, p->commands->folder))
         watch_want(p->watch, WATCH_SOURCES, folder, folder);
 }
 
@@ -355,7 +355,7 @@ static const char *find_owner(const commands *all, const char *path)
     for (int i = 0; i < all->n; i++) {
         const char *folder = all->each[i].folder;
 
-        if (sources_is_in_folder(path, folder) && (!owner || strlen(folder) > strlen(owner)))
+        if (file_is_in_folder(path, folder) && (!owner || strlen(folder) > strlen(owner)))
             owner = folder;
     }
     return owner;
@@ -364,7 +364,7 @@ static const char *find_owner(const commands *all, const char *path)
 /* A file in the folder of one function does not concern the command of a function in a separate folder. */
 static int is_concerned(const command *c, const char *owner)
 {
-    return !owner || !c->folder || sources_is_in_folder(owner, c->folder) || sources_is_in_folder(c->folder, owner);
+    return !owner || !c->folder || file_is_in_folder(owner, c->folder) || file_is_in_folder(c->folder, owner);
 }
 
 /* Whether a file that needs no command may still repair one that has failed. Requests would wait for that command, so a
@@ -383,7 +383,7 @@ static void tell_of_passed_over(pipeline *p, const char *path)
 
     if (!from_source_runs(p, path) || !set_add(&all->passed_over, path))
         return;
-    if (sources_is_in_folder(path, all->folder))
+    if (file_is_in_folder(path, all->folder))
         path += strlen(all->folder) + 1;
     printf("%s runs from source, so %s does not run. If a stack or serverless.yml uses it, save that too.\n", path,
            is_rebuild(p) ? "the build" : "--build");

@@ -109,7 +109,7 @@ static void find_ignored(const edits *e, const text_set *paths, text_set *ignore
 
     do {
         path = table_next(&paths->table, &index);
-        if (path && sources_is_in_folder(path, e->folder) && !sources_is_dotenv(path))
+        if (path && file_is_in_folder(path, e->folder) && !sources_is_dotenv(path))
             batch[n++] = path;
         if (n == PATHS_PER_GIT_CALL || (!path && n > 0)) {
             batch[n] = NULL;
@@ -132,7 +132,7 @@ static void learn_source(void *user, const char *path, const struct stat *info)
 {
     edits *e = user;
 
-    if (sources_time_ns(&info->st_ctim) < e->first_ns)
+    if (file_time_ns(&info->st_ctim) < e->first_ns)
         add_known(e, path);
 }
 
@@ -181,7 +181,7 @@ static void consider_file_in_folder(void *user, const char *path, const struct s
 {
     const candidate_search *search = user;
 
-    if (sources_time_ns(&info->st_ctim) >= search->edits->last_ns && may_be_source(search->edits, path))
+    if (file_time_ns(&info->st_ctim) >= search->edits->last_ns && may_be_source(search->edits, path))
         set_add(search->candidates, path);
 }
 

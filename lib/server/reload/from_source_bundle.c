@@ -48,7 +48,7 @@ static void resolve_entry(const bundle_text *b, const char *name, char entry[PAT
     if (in_container)
         name = in_container + strlen(mounted);
     if (!sources_find_above(b->folder, name, path) || !realpath(path, entry) || strstr(entry, "/node_modules/") ||
-        sources_is_in_folder(entry, b->folder))
+        file_is_in_folder(entry, b->folder))
         entry[0] = '\0';
 }
 

@@ -72,7 +72,7 @@ static void list_scripts(pipeline *p, const char *asset)
     snprintf(folder, sizeof folder, "%s/../..", asset);
     if (!realpath(folder, app))
         return;
-    if (getcwd(working, sizeof working) && sources_is_in_folder(app, working))
+    if (getcwd(working, sizeof working) && file_is_in_folder(app, working))
         walked = working;
     if (strcmp(walked, all->scripts_folder) == 0)
         return;

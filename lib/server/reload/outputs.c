@@ -11,10 +11,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "server/common/copy.h"
 #include "server/reload/pipeline.h"
 
-enum { BATCHES_MAX = 16 };    /* of replaced outputs that are kept while invocations are running */
-enum { NEIGHBORS_MAX = 200 }; /* in one folder; the links would otherwise grow with the square of the functions */
+enum { BATCHES_MAX = 16 }; /* of replaced outputs that are kept while invocations are running */
 
 typedef enum copy_state {
     COPY_NONE,
@@ -97,57 +97,6 @@ static output_copy *find_or_add_copy(pipeline *p, const char *original)
     return c;
 }
 
-/* Creates the folders above the original below `next`. Returns 0, or -1 with errno. */
-static int make_surroundings(const char *next, const char *original)
-{
-    static const char *const names[] = { "node_modules", "package.json" };
-    char path[3 * PATH_TEXT];
-    const char *target = path + strlen(next);
-
-    for (const char *slash = original; slash; slash = strchr(slash + 1, '/')) {
-        int len = (int)(slash - original);
-
-        snprintf(path, sizeof path, "%s%.*s", next, len, original);
-        if (mkdir(path, 0755) != 0)
-            return -1;
-        for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-            snprintf(path, sizeof path, "%s%.*s/%s", next, len, original, names[i]);
-            if (access(target, F_OK) == 0 && !sources_is_in_folder(original, target) && symlink(target, path) != 0)
-                return -1;
-        }
-    }
-    return 0;
-}
-
-static void link_entries(const char *next, const char *folder)
-{
-    char path[2 * PATH_TEXT + 10];
-    walk w;
-    int n_entries = walk_open(&w, folder);
-
-    while (n_entries <= NEIGHBORS_MAX && walk_next(&w)) {
-        snprintf(path, sizeof path, "%s%s", next, w.path);
-        if (symlink(w.path, path) != 0 && errno != EEXIST)
-            break;
-    }
-    walk_close(&w);
-}
-
-/* Code may load a file such as ../shared/util.js. That fails on AWS, but it works when the code runs in place. */
-static void link_neighbors(const pipeline *p, const char *next, const char *original)
-{
-    char folder[PATH_TEXT];
-    char *slash;
-
-    snprintf(folder, sizeof folder, "%s", original);
-    while ((slash = strrchr(folder, '/')) != NULL) {
-        *slash = '\0';
-        if (!sources_is_in_folder(folder, commands_get_folder(p)))
-            return;
-        link_entries(next, folder);
-    }
-}
-
 /* The path of the copy then leads to the original. The link is relative, so that bubblewrap can follow it. */
 static void replace_by_link(pipeline *p, const output_copy *c)
 {
@@ -175,7 +124,7 @@ static void renew_copy(pipeline *p, output_copy *c)
 {
     char next[PATH_TEXT + 10], to[2 * PATH_TEXT + 10];
     tree_copy copy = { .from = c->original, .to = to, .installed_ns = commands_get_first_start_ns(p) };
-    uint64_t now_ns = sources_now_ns();
+    uint64_t now_ns = file_now_ns();
     int error = 0;
     int is_same;
 
@@ -186,11 +135,11 @@ static void renew_copy(pipeline *p, output_copy *c)
     }
     snprintf(next, sizeof next, "%s.next", c->folder);
     snprintf(to, sizeof to, "%s%s", next, c->original);
-    if (make_surroundings(next, c->original) != 0 || copy_tree(&copy) != 0)
+    if (copy_make_surroundings(next, c->original) != 0 || copy_tree(&copy) != 0)
         error = errno;
     is_same = copy.previous && !copy.has_new_file && copy.names_hash == c->names_hash;
     if (!error && !is_same)
-        link_neighbors(p, next, c->original);
+        copy_link_neighbors(next, c->original, commands_get_folder(p));
     if (!error && !is_same && outputs_replace(p, c->folder) != 0)
         error = errno;
     scratch_remove(next);

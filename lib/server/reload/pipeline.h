@@ -15,6 +15,7 @@
 #define SERVER_PIPELINE_H
 
 #include "base/intern.h"
+#include "server/common/files.h"
 #include "server/reload/reload.h"
 
 /* ---- sets of paths or other texts */
@@ -88,12 +89,12 @@ typedef struct changes {
 
 #define CHANGES_EMPTY ((changes){ .sources = TEXT_SET_EMPTY, .bundles = TEXT_SET_EMPTY, .code = TEXT_SET_EMPTY })
 
-watch *watch_new(runtimes *all); /* NULL: out of memory */
-int watch_get_fd(const watch *w);          /* -1: hot reload is unavailable, which has been logged */
-void watch_read(watch *w);                 /* when that descriptor is readable */
-void watch_read_unless_walking(void *w);   /* the same, for the threads that serve requests */
-uint64_t watch_get_due_ms(watch *w);       /* of the monotonic clock, for watch_is_due; 0: nothing is due */
-int watch_is_due(watch *w);                /* scans, if --poll is due; returns whether changes should be taken now */
+watch *watch_new(runtimes *all);         /* NULL: out of memory */
+int watch_get_fd(const watch *w);        /* -1: hot reload is unavailable, which has been logged */
+void watch_read(watch *w);               /* when that descriptor is readable */
+void watch_read_unless_walking(void *w); /* the same, for the threads that serve requests */
+uint64_t watch_get_due_ms(watch *w);     /* of the monotonic clock, for watch_is_due; 0: nothing is due */
+int watch_is_due(watch *w);              /* scans, if --poll is due; returns whether changes should be taken now */
 void watch_make_due(watch *w);
 void watch_hurry(watch *w); /* a request has come, so the saves of bundles are complete; any thread */
 void watch_take_changes(watch *w, changes *to);
@@ -352,22 +353,6 @@ void outputs_remove_old(pipeline *p);             /* after a deployment */
 /* ---- bundle_links.c: links what a function may load or read into the folder of its new bundle */
 void bundle_links_add(const bundle *b, const char *folder);
 
-/* ---- copy.c */
-
-typedef struct tree_copy {
-    const char *from, *to; /* `to` does not exist, but its parent does */
-    const char *previous;  /* an earlier copy, with which unchanged files are shared */
-    uint64_t previous_ns;  /* when that was begun */
-    uint64_t installed_ns; /* a node_modules that is older is no output, and becomes a link */
-    own_files secrets;     /* these become links too, because a download knows them by their inodes */
-    /* the results */
-    int has_new_file;
-    uint64_t names_hash;
-    uint64_t n_bytes, n_entries;
-} tree_copy;
-
-int copy_tree(tree_copy *c); /* 0, or -1 with errno; EFBIG: it is too large */
-
 /* ---- units.c: a unit is the code of one function or layer */
 void units_plan(pipeline *p);   /* tells the builds what the templates need, and wants new bundles */
 int units_renew(pipeline *p);   /* when no command is running; returns whether any has changed */
@@ -405,13 +390,6 @@ void stale_work(pipeline *p);
 #define SOURCES_SCRIPTS " .js .mjs .cjs .py .rb "
 #define SOURCES_ALL SOURCES_NATIVE ".java .kt .kts .scala .groovy .gradle .cs .fs .ts .tsx .mts .cts .js .jsx .mjs .cjs .py .rb "
 
-static inline uint64_t sources_time_ns(const struct timespec *time)
-{
-    return (uint64_t)time->tv_sec * 1000000000 + (uint64_t)time->tv_nsec;
-}
-
-uint64_t sources_now_ns(void);                                  /* of the clock from which files get their times */
-int sources_is_in_folder(const char *path, const char *folder); /* or is that folder, which may be NULL */
 /* Finds a path such as node_modules/.bin/esbuild in a folder or above it. Returns 0 if it finds nothing. */
 int sources_find_above(const char *folder, const char *name, char out[PATH_TEXT]);
 int sources_is_output_folder(const char *path); /* such as target beside pom.xml */

@@ -64,7 +64,7 @@ static file_status to_status(const char *path, const struct stat *info)
 {
     if (S_ISDIR(info->st_mode) || is_log(path, info))
         return (file_status){ info->st_mode & S_IFMT, 0, 0 };
-    return (file_status){ info->st_mode & S_IFMT, (uint64_t)info->st_size, sources_time_ns(&info->st_mtim) };
+    return (file_status){ info->st_mode & S_IFMT, (uint64_t)info->st_size, file_time_ns(&info->st_mtim) };
 }
 
 static file_status read_status(const char *path)

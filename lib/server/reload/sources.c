@@ -12,19 +12,6 @@
 
 enum { ENTRIES_MAX = 100000 };
 
-uint64_t sources_now_ns(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_REALTIME_COARSE, &now);
-    return sources_time_ns(&now);
-}
-
-int sources_is_in_folder(const char *path, const char *folder)
-{
-    return folder && strncmp(path, folder, strlen(folder)) == 0 && strchr("/", path[strlen(folder)]);
-}
-
 int sources_find_above(const char *folder, const char *name, char out[PATH_TEXT])
 {
     size_t len;
@@ -178,9 +165,9 @@ static void consider_file(void *user, const char *path, const struct stat *info)
 {
     newest_search *s = user;
 
-    if (sources_time_ns(&info->st_mtim) <= s->newest_ns || (s->extensions && !sources_is_source(path, s->extensions)))
+    if (file_time_ns(&info->st_mtim) <= s->newest_ns || (s->extensions && !sources_is_source(path, s->extensions)))
         return;
-    s->newest_ns = sources_time_ns(&info->st_mtim);
+    s->newest_ns = file_time_ns(&info->st_mtim);
     snprintf(s->newest, PATH_MAX, "%s", path);
 }
 
@@ -231,9 +218,9 @@ static void consider_package(void *user, const char *name)
             return;
     if (snprintf(path, sizeof path, "%s/%s/%s", s->project, s->below, name) >= PATH_MAX || stat(path, &info) != 0)
         return;
-    if (!S_ISREG(info.st_mode) || sources_time_ns(&info.st_mtim) <= s->newest_ns)
+    if (!S_ISREG(info.st_mode) || file_time_ns(&info.st_mtim) <= s->newest_ns)
         return;
-    s->newest_ns = sources_time_ns(&info.st_mtim);
+    s->newest_ns = file_time_ns(&info.st_mtim);
     strcpy(s->newest, path);
 }
 

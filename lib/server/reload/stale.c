@@ -150,7 +150,7 @@ static int find_package_origin(const char *folder, origin *o)
     char entry[PATH_MAX], config[PATH_MAX + 20];
     size_t len = strlen(folder);
 
-    if (!packages_find_entry(folder, entry) || !sources_is_in_folder(entry, folder) || !entry[len])
+    if (!packages_find_entry(folder, entry) || !file_is_in_folder(entry, folder) || !entry[len])
         return 0;
     if (!sources_is_source(entry, " .js .mjs .cjs "))
         return 0;
@@ -259,13 +259,13 @@ static void consider_source(void *user, const char *path, const struct stat *inf
     newer_search *s = user;
     int is_copied = s->check->is_of_framework && from_source_is_copied(s->pipeline, path);
 
-    if (sources_time_ns(&info->st_mtim) <= s->newest_ns)
+    if (file_time_ns(&info->st_mtim) <= s->newest_ns)
         return;
     if (!is_copied && !sources_is_source(path, s->check->extensions))
         return;
     if (from_source_covers(s->pipeline, path))
         return;
-    s->newest_ns = sources_time_ns(&info->st_mtim);
+    s->newest_ns = file_time_ns(&info->st_mtim);
     snprintf(s->newest, sizeof s->newest, "%s", path);
 }
 

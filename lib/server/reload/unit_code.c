@@ -70,7 +70,7 @@ static const char *shorten(const char *path)
 {
     char folder[PATH_MAX];
 
-    if (!getcwd(folder, sizeof folder) || !sources_is_in_folder(path, folder))
+    if (!getcwd(folder, sizeof folder) || !file_is_in_folder(path, folder))
         return path;
     return path[strlen(folder)] ? path + strlen(folder) + 1 : ".";
 }
@@ -186,7 +186,7 @@ static void prefer_newer_package(pipeline *p, unit_draft *d)
     if (!location->is_unbuilt) {
         if (strcmp(location->folder, location->source) == 0 || stat(location->folder, &info) != 0)
             return;
-        of_sam_ns = sources_time_ns(&info.st_mtim);
+        of_sam_ns = file_time_ns(&info.st_mtim);
     }
     if (sources_find_package(location->source, package) <= of_sam_ns)
         return;

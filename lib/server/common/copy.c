@@ -7,15 +7,16 @@
 #include <sys/sendfile.h>
 #include <unistd.h>
 
-#include "server/reload/pipeline.h"
+#include "server/common/copy.h"
 
 enum { COPY_BYTES_MAX = 1000 << 20, COPY_ENTRIES_MAX = 200000 };
+enum { NEIGHBORS_MAX = 200 }; /* in one folder; the links would otherwise grow with the square of the functions */
 
 /* One file, link or folder. */
 typedef struct copy_entry {
     const char *from;
     const struct stat *info;
-    char to[2 * PATH_TEXT], previous[2 * PATH_TEXT];
+    char to[2 * PATH_MAX], previous[2 * PATH_MAX];
 } copy_entry;
 
 /* A tool may set a file's modification time to a constant, but not the time of its last change. */
@@ -23,9 +24,9 @@ static int is_unchanged(const tree_copy *c, const copy_entry *e)
 {
     struct stat old;
 
-    if (!c->previous || sources_time_ns(&e->info->st_ctim) >= c->previous_ns || lstat(e->previous, &old) != 0)
+    if (!c->previous || file_time_ns(&e->info->st_ctim) >= c->previous_ns || lstat(e->previous, &old) != 0)
         return 0;
-    return old.st_size == e->info->st_size && sources_time_ns(&old.st_mtim) == sources_time_ns(&e->info->st_mtim);
+    return old.st_size == e->info->st_size && file_time_ns(&old.st_mtim) == file_time_ns(&e->info->st_mtim);
 }
 
 /* The copy keeps the modification time, by which Python validates its cached bytecode. */
@@ -80,7 +81,7 @@ static int copy_link(tree_copy *c, const copy_entry *e, int depth)
 
     if (!realpath(e->from, real))
         return 0;
-    if (!sources_is_in_folder(real, c->from))
+    if (!file_is_in_folder(real, c->from))
         return add_link(c, real, e);
     for (; depth > 1; depth--)
         end = stpcpy(end, "/..");
@@ -93,7 +94,7 @@ static int copy_link(tree_copy *c, const copy_entry *e, int depth)
 static int stays_in_place(const tree_copy *c, const walk *w)
 {
     if (strcmp(w->below, "node_modules") == 0)
-        return sources_time_ns(&w->info.st_ctim) < c->installed_ns;
+        return file_time_ns(&w->info.st_ctim) < c->installed_ns;
     return lii_path_exists("%s/pyvenv.cfg", w->path) || lii_path_exists("%s/CACHEDIR.TAG", w->path);
 }
 
@@ -130,7 +131,7 @@ static int copy_folder(tree_copy *c)
 
     walk_open(&w, c->from);
     while (!error && walk_next(&w))
-        if (!sources_is_in_folder(c->to, w.path))
+        if (!file_is_in_folder(c->to, w.path))
             error = copy_current(c, &w);
     walk_close(&w);
     return error;
@@ -147,4 +148,56 @@ int copy_tree(tree_copy *c)
     snprintf(e.previous, sizeof e.previous, "%s", c->previous ? c->previous : "");
     errno = S_ISDIR(info.st_mode) ? copy_folder(c) : copy_file(c, &e);
     return errno == 0 ? 0 : -1;
+}
+
+/* ---- the folders above a copy */
+
+int copy_make_surroundings(const char *folder, const char *original)
+{
+    static const char *const names[] = { "node_modules", "package.json" };
+    char path[3 * PATH_MAX];
+    const char *target = path + strlen(folder);
+
+    for (const char *slash = original; slash; slash = strchr(slash + 1, '/')) {
+        int len = (int)(slash - original);
+
+        snprintf(path, sizeof path, "%s%.*s", folder, len, original);
+        if (mkdir(path, 0755) != 0)
+            return -1;
+        for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+            snprintf(path, sizeof path, "%s%.*s/%s", folder, len, original, names[i]);
+            if (access(target, F_OK) == 0 && !file_is_in_folder(original, target) && symlink(target, path) != 0)
+                return -1;
+        }
+    }
+    return 0;
+}
+
+static void link_entries(const char *folder, const char *above)
+{
+    char path[2 * PATH_MAX + 10];
+    walk w;
+    int n_entries = walk_open(&w, above);
+
+    while (n_entries <= NEIGHBORS_MAX && walk_next(&w)) {
+        snprintf(path, sizeof path, "%s%s", folder, w.path);
+        if (symlink(w.path, path) != 0 && errno != EEXIST)
+            break;
+    }
+    walk_close(&w);
+}
+
+/* Code may load a file such as ../shared/util.js. That fails on AWS, but it works when the code runs in place. */
+void copy_link_neighbors(const char *folder, const char *original, const char *root)
+{
+    char above[PATH_MAX];
+    char *slash;
+
+    snprintf(above, sizeof above, "%s", original);
+    while ((slash = strrchr(above, '/')) != NULL) {
+        *slash = '\0';
+        if (!file_is_in_folder(above, root))
+            return;
+        link_entries(folder, above);
+    }
 }
