@@ -49,6 +49,7 @@ struct li_api {
     li_api_options options;
     char *allowed_hosts;
     li_private_packer pack;      /* NULL: packages are downloaded as they are stored */
+    li_private_version_listener on_version; /* may be NULL */
     int seals_templates;         /* these two are for lambda/seal.c */
     int refuses_code;
     atomic_int open_requests;

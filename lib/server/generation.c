@@ -261,6 +261,11 @@ static li_status download_folder(void *user, const char *sha256, li_status (*wri
     return status;
 }
 
+static void copy_version(void *user, li_engine *engine, const li_function_info *version, int32_t is_of_template)
+{
+    versions_add(&((server *)user)->runtimes, engine, version, is_of_template);
+}
+
 static li_status make_api(server *s, generation *g)
 {
     li_api_options options = LI_API_OPTIONS_INIT;
@@ -293,6 +298,8 @@ static li_status make_api(server *s, generation *g)
     /* A download is not signed, and the hash of a package that only names a folder can be guessed. A cluster stores whole packages. */
     if (status == LI_OK && is_private && !s->context.is_shared)
         li_private_api_set_packer(g->api, download_folder);
+    if (status == LI_OK && s->context.options.template)
+        li_private_api_listen_to_versions(g->api, copy_version);
     if (status == LI_OK)
         li_private_api_seal_templates(g->api, s->context.options.allow_code);
     if (status == LI_OK)

@@ -112,6 +112,7 @@ static int do_work(server *s)
 
     generations_reset(s);
     spares_work(&s->runtimes);
+    versions_sweep(&s->runtimes);
     if (s->context.options.template) {
         emulator_work(&s->project);
         timeout = earlier(timeout, emulator_wait(&s->project));

@@ -172,6 +172,8 @@ static void reply_changed(lii_request *request, int32_t http, int how, li_status
         qualifier = info->full_version;
     if (is_version)
         how = LII_CREATED;
+    if (status == LI_OK)
+        lii_version_announce(request, info);
     lii_json_begin(&w, &request->out);
     if (status == LI_OK && request->out.len == 0) /* a trial, and what the host gets, is written already */
         lii_configuration_write(request->engine, &w, info, qualifier, how);

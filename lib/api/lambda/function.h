@@ -52,6 +52,11 @@ int lii_configuration_is_ours(const char *name);
 /* The attributes of a function to be changed, ended by cJSON_Delete; NULL: no memory. */
 struct cJSON *lii_attributes_of(li_engine *engine, const li_function_info *f);
 
+/* ---- version.c */
+
+/* Calls li_api.on_version, unless this is $LATEST. The caller must not hold li_api.changing. */
+void lii_version_announce(const lii_request *request, const li_function_info *version);
+
 /* ---- seal.c */
 
 li_status lii_seal_add(const lii_request *request, struct cJSON *attributes); /* if a template has sent the request */

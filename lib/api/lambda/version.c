@@ -6,6 +6,20 @@
 
 #include "api/lambda/function.h"
 
+void li_private_api_listen_to_versions(li_api *api, li_private_version_listener listener)
+{
+    api->on_version = listener;
+}
+
+void lii_version_announce(const lii_request *request, const li_function_info *version)
+{
+    const li_api *api = request->api;
+    int is_version = version->full_version[0] && strcmp(version->full_version, "$LATEST") != 0;
+
+    if (api->on_version && is_version)
+        api->on_version(api->options.user, request->engine, version, lii_request_replaces(request));
+}
+
 /* The code that a caller means has to be the one that is here. 0, or -1. */
 static int check_sha(lii_request *request, const cJSON *body)
 {
@@ -58,6 +72,7 @@ static void publish_version(lii_request *request)
         lii_reply_status(request, status, &err);
         return;
     }
+    lii_version_announce(request, &info);
     lii_json_begin(&w, &request->out);
     lii_configuration_write(request->engine, &w, &info, info.full_version, LII_READ);
     lii_reply(request, 201);

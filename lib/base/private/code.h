@@ -7,6 +7,8 @@
 
 struct cJSON;
 struct li_api;
+struct li_engine;
+struct li_function_info;
 
 /* The package of a template's function or layer may only name a folder. For a download of that package, pack gives the
  * folder's files to write, as a zip file. It returns LI_E_NOT_FOUND for any other package, and is called from any thread
@@ -15,6 +17,12 @@ typedef li_status (*li_private_packer)(void *user, const char *sha256,
                                        li_status (*write)(void *to, const char *bytes, size_t len), void *to,
                                        li_error *err);
 LI_API void li_private_api_set_packer(struct li_api *api, li_private_packer pack);
+
+/* Is called before the response to a request that has published a version, also if that version existed already. It may
+ * block, and is called from any thread with the user of li_api_options. Set it before the first request. */
+typedef void (*li_private_version_listener)(void *user, struct li_engine *engine,
+                                            const struct li_function_info *version, int32_t is_of_template);
+LI_API void li_private_api_listen_to_versions(struct li_api *api, li_private_version_listener listener);
 
 /* The attribute of a function that has the code and the settings with which a template has deployed it. */
 #define LI_PRIVATE_SEAL "TemplateSeal"

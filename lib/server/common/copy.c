@@ -1,6 +1,6 @@
-/* copy.c - copies the folder or zip file that a command has built, for outputs.c. A file that has not changed since the
- * previous copy becomes a hard link to that copy's file. Nothing is linked to the project's own files, because a build
- * may write into them. */
+/* copy.c - copies a folder or a zip file: the output of a build for reload/outputs.c, and the code of a published
+ * version for runtime/snapshots.c. A file that has not changed since the previous copy becomes a hard link to that
+ * copy's file. Nothing is linked to the project's own files, because an editor or a build may write into them. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -10,30 +10,57 @@
 #include "server/common/copy.h"
 
 enum { COPY_BYTES_MAX = 1000 << 20, COPY_ENTRIES_MAX = 200000 };
-enum { NEIGHBORS_MAX = 200 }; /* in one folder; the links would otherwise grow with the square of the functions */
+enum { SYNCED_FILES_MAX = 32 }; /* for more new files, it is faster to flush the whole file system */
+enum { NEIGHBORS_MAX = 200 };   /* in one folder; the links would otherwise grow with the square of the functions */
 
 /* One file, link or folder. */
 typedef struct copy_entry {
     const char *from;
     const struct stat *info;
+    int is_cache; /* see tree_copy.cache_mark */
     char to[2 * PATH_MAX], previous[2 * PATH_MAX];
 } copy_entry;
+
+static int has_same_content(const char *path, const char *other_path)
+{
+    char block[16384], other_block[sizeof block];
+    FILE *file = fopen(path, "re");
+    FILE *other = fopen(other_path, "re");
+    int is_same = file && other;
+
+    while (is_same && !feof(file)) {
+        size_t n = fread(block, 1, sizeof block, file);
+
+        is_same = !ferror(file) && fread(other_block, 1, n, other) == n && memcmp(block, other_block, n) == 0;
+    }
+    if (file)
+        fclose(file);
+    if (other)
+        fclose(other);
+    return is_same;
+}
 
 /* A tool may set a file's modification time to a constant, but not the time of its last change. */
 static int is_unchanged(const tree_copy *c, const copy_entry *e)
 {
+    const struct stat *now = e->info;
     struct stat old;
 
-    if (!c->previous || file_time_ns(&e->info->st_ctim) >= c->previous_ns || lstat(e->previous, &old) != 0)
+    if (!c->previous || lstat(e->previous, &old) != 0 || !S_ISREG(old.st_mode) || old.st_size != now->st_size)
         return 0;
-    return old.st_size == e->info->st_size && file_time_ns(&old.st_mtim) == file_time_ns(&e->info->st_mtim);
+    if (file_time_ns(&now->st_ctim) < c->previous_ns && file_time_ns(&old.st_mtim) == file_time_ns(&now->st_mtim))
+        return 1;
+    if (!c->is_snapshot || (old.st_mode & S_IXUSR) != (now->st_mode & S_IXUSR))
+        return 0;
+    return has_same_content(e->from, e->previous);
 }
 
 /* The copy keeps the modification time, by which Python validates its cached bytecode. */
-static int copy_content(int from, const copy_entry *e)
+static int copy_content(tree_copy *c, int from, const copy_entry *e)
 {
     const struct timespec times[] = { e->info->st_atim, e->info->st_mtim };
-    int to = open(e->to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, e->info->st_mode & 0777);
+    mode_t mode = e->info->st_mode & (c->is_snapshot ? 0555 : 0777);
+    int to = open(e->to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
     ssize_t n = 1;
     int error;
 
@@ -43,6 +70,8 @@ static int copy_content(int from, const copy_entry *e)
         n = sendfile(to, from, NULL, 1 << 30);
     error = n < 0 ? errno : 0;
     futimens(to, times);
+    if (!error && c->is_durable && ++c->n_written <= SYNCED_FILES_MAX && fsync(to) != 0)
+        error = errno;
     close(to);
     return error;
 }
@@ -55,13 +84,14 @@ static int copy_file(tree_copy *c, const copy_entry *e)
     c->n_bytes += (uint64_t)e->info->st_size;
     if (c->n_bytes > COPY_BYTES_MAX)
         return EFBIG;
-    if (is_unchanged(c, e) && link(e->previous, e->to) == 0)
+    if (is_unchanged(c, e) && (!c->to || link(e->previous, e->to) == 0))
         return 0;
     from = open(e->from, O_RDONLY | O_CLOEXEC);
     if (from < 0)
         return errno == ENOENT || errno == EACCES ? 0 : errno;
-    c->has_new_file = 1;
-    error = copy_content(from, e);
+    if (!e->is_cache)
+        c->has_new_file = 1;
+    error = c->to ? copy_content(c, from, e) : 0;
     close(from);
     return error;
 }
@@ -69,7 +99,18 @@ static int copy_file(tree_copy *c, const copy_entry *e)
 static int add_link(tree_copy *c, const char *target, const copy_entry *e)
 {
     c->names_hash += lii_hash(target, strlen(target));
-    return symlink(target, e->to) == 0 ? 0 : errno;
+    return !c->to || symlink(target, e->to) == 0 ? 0 : errno;
+}
+
+/* A snapshot has the sources that a link outside the folder leads to, as the output of `sam build` does. An installed
+ * package stays where it is, because it finds its dependencies beside it. */
+static int is_followed(const tree_copy *c, const walk *w)
+{
+    char real[PATH_MAX];
+
+    if (!c->is_snapshot || !realpath(w->path, real) || walk_find_parent(w) >= 0)
+        return 0;
+    return !file_is_in_folder(real, c->from) && !file_is_in_folder(c->from, real) && !strstr(real, "/node_modules");
 }
 
 /* A link to something in the folder leads to its copy, and any other link to the same place as before. */
@@ -100,16 +141,20 @@ static int stays_in_place(const tree_copy *c, const walk *w)
 
 static int copy_current(tree_copy *c, walk *w)
 {
-    copy_entry e = { .from = w->path, .info = &w->info };
+    copy_entry e;
 
     if (w->error || strcmp(w->name, ".git") == 0 || strcmp(w->name, ".aws-sam") == 0)
         return 0;
     if (++c->n_entries > COPY_ENTRIES_MAX)
         return EFBIG;
-    c->names_hash = c->names_hash * 31 + lii_hash(w->below, strlen(w->below));
-    snprintf(e.to, sizeof e.to, "%s/%s", c->to, w->below);
+    e.from = w->path;
+    e.info = &w->info;
+    e.is_cache = c->cache_mark && strstr(w->below, c->cache_mark);
+    if (!e.is_cache)
+        c->names_hash = c->names_hash * 31 + lii_hash(w->below, strlen(w->below));
+    snprintf(e.to, sizeof e.to, "%s/%s", c->to ? c->to : "", w->below);
     snprintf(e.previous, sizeof e.previous, "%s/%s", c->previous ? c->previous : "", w->below);
-    if (w->is_link)
+    if (w->is_link && !is_followed(c, w))
         return copy_link(c, &e, w->depth);
     if (own_files_have(&c->secrets, &w->info))
         return add_link(c, w->path, &e);
@@ -117,23 +162,42 @@ static int copy_current(tree_copy *c, walk *w)
         return S_ISREG(w->info.st_mode) ? copy_file(c, &e) : 0;
     if (stays_in_place(c, w))
         return add_link(c, w->path, &e);
-    if (mkdir(e.to, 0755) != 0)
+    if (c->to && mkdir(e.to, 0755) != 0)
         return errno;
     walk_enter(w);
     return 0;
 }
 
-/* The folder may contain the temporary folder, into which it is copied. */
+/* The folder may contain the one into which it is copied. */
+static int is_left_out(const tree_copy *c, const char *path)
+{
+    if (c->left_out)
+        return file_is_in_folder(path, c->left_out) && !file_is_in_folder(c->from, c->left_out);
+    return c->to && file_is_in_folder(c->to, path);
+}
+
+/* A comparison ends at the first difference. */
 static int copy_folder(tree_copy *c)
 {
-    int error = mkdir(c->to, 0755) == 0 ? 0 : errno;
+    int error = !c->to || mkdir(c->to, 0755) == 0 ? 0 : errno;
     walk w;
 
-    walk_open(&w, c->from);
-    while (!error && walk_next(&w))
-        if (!file_is_in_folder(c->to, w.path))
+    if (walk_open(&w, c->from) < 0 && c->is_snapshot)
+        error = errno;
+    while (!error && (c->to || !c->has_new_file) && walk_next(&w))
+        if (!is_left_out(c, w.path))
             error = copy_current(c, &w);
     walk_close(&w);
+    return error;
+}
+
+static int sync_file_system(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int error = fd >= 0 && syncfs(fd) == 0 ? 0 : errno;
+
+    if (fd >= 0)
+        close(fd);
     return error;
 }
 
@@ -141,13 +205,17 @@ int copy_tree(tree_copy *c)
 {
     struct stat info;
     copy_entry e = { .from = c->from, .info = &info };
+    int error;
 
     if (stat(c->from, &info) != 0)
         return -1;
-    snprintf(e.to, sizeof e.to, "%s", c->to);
+    snprintf(e.to, sizeof e.to, "%s", c->to ? c->to : "");
     snprintf(e.previous, sizeof e.previous, "%s", c->previous ? c->previous : "");
-    errno = S_ISDIR(info.st_mode) ? copy_folder(c) : copy_file(c, &e);
-    return errno == 0 ? 0 : -1;
+    error = S_ISDIR(info.st_mode) ? copy_folder(c) : copy_file(c, &e);
+    if (!error && c->n_written > SYNCED_FILES_MAX)
+        error = sync_file_system(e.to);
+    errno = error;
+    return error == 0 ? 0 : -1;
 }
 
 /* ---- the folders above a copy */

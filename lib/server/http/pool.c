@@ -163,8 +163,8 @@ static int kind_of(const request *r)
     return POOL_INVOCATIONS;
 }
 
-/* A configuration call may wait for the storage, the cluster's lock, code in S3 or the source of a mapping. With a
- * virtual clock it stays on the engine's thread if it can, so that runs are repeatable. */
+/* A configuration call may wait for the storage, the cluster's lock, code in S3, the source of a mapping or the
+ * copy of a version's code. With a virtual clock it stays on the engine's thread if it can, so that runs are repeatable. */
 static int may_block(const request *r)
 {
     const server_context *context = r->http->context;
@@ -175,7 +175,9 @@ static int may_block(const request *r)
         return 0;
     if (has_other_services(&context->options) || context->is_shared)
         return 1;
-    return context->is_persistent && context->options.clock == CLOCK_REAL;
+    if (context->options.clock != CLOCK_REAL)
+        return 0;
+    return context->is_persistent || (context->options.template && strstr(r->target, "/versions"));
 }
 
 int pools_take(const request *r, const li_api_request *given)

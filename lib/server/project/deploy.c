@@ -6,6 +6,7 @@
 
 #include "base/private.h"
 #include "server/common/cluster_url.h"
+#include "server/common/files.h"
 #include "server/project/deploy.h"
 #include "server/project/deployed_names.h"
 #include "server/project/old_sdk.h"
@@ -181,6 +182,7 @@ li_status deploy_to(project *proj, generation *g, deploy_mode mode, li_error *er
     d->proj = proj;
     d->generation = g;
     d->mode = mode;
+    d->begun_ns = file_now_ns();
     d->has_begun = 0;
     d->is_unsaved = 0;
     d->n_warnings = 0;
@@ -219,6 +221,21 @@ static void save_result(const project *proj, const generation *g)
         log_line(LI_LOG_WARN, "%s; the next start will deploy these changes again", err.text);
 }
 
+/* Code that was edited while the server was down is deployed like a save, so that aliases get a version that has it. */
+static li_status deploy_outdated(project *proj, generation *g, li_error *err)
+{
+    li_status status = LI_OK;
+
+    lii_intern_init(&proj->outdated, &lii_malloc_allocator);
+    versions_find_outdated(proj->runtimes, g->engine, &proj->outdated);
+    if (proj->outdated.table.count > 0) {
+        proj->is_complete = 1;
+        status = deploy_to(proj, g, DEPLOY_CODE, err);
+    }
+    lii_intern_fini(&proj->outdated);
+    return status;
+}
+
 /* The other servers of a cluster may have applied a template since this one did. */
 li_status template_apply(project *proj, generation *g, deploy_mode mode, li_error *err)
 {
@@ -238,7 +255,10 @@ li_status template_apply(project *proj, generation *g, deploy_mode mode, li_erro
     if (status == LI_OK) {
         if (proj->context->is_shared)
             proj->runtimes->code_epoch++;
+        versions_begin_deployment(proj->runtimes);
         status = deploy_to(proj, g, mode, err);
+        if (status == LI_OK && proj->context->options.data && !proj->context->current)
+            status = deploy_outdated(proj, g, err);
         if (status != LI_E_IO)
             save_result(proj, g);
     }

@@ -9,9 +9,10 @@ typedef struct deployment {
     project *proj;
     generation *generation;
     deploy_mode mode;
-    int is_sending; /* it holds runtimes.deploy_lock */
-    int has_begun;  /* the plan has been saved, so the engine may have changed */
-    int is_unsaved; /* the plan could not be saved, before any change */
+    int is_sending;    /* it holds runtimes.deploy_lock */
+    int has_begun;     /* the plan has been saved, so the engine may have changed */
+    int is_unsaved;    /* the plan could not be saved, before any change */
+    uint64_t begun_ns; /* by file_now_ns */
     size_t n_warnings;
     lii_table checked_code;            /* for old_sdk_check */
     li_project_code location;          /* of the function or layer that is being deployed */

@@ -166,6 +166,8 @@ static li_status locate_code(deployment *d, const li_template_call *call, const 
             return status;
         deploy_name_origin(&d->location, d->origin);
     }
+    if (lii_intern_has(&d->proj->outdated, d->location.path, LI_Z))
+        d->is_changed = 1;
     d->subfolder = find_subfolder(call, &d->location, is_given);
     if (d->mode < DEPLOY_TRIAL && d->proj->context->options.n_debugged > 0) {
         cJSON *members = cJSON_Parse(input);
@@ -196,7 +198,8 @@ static li_status allow_key(const deployment *d, const char *key)
                               .missing = d->location.missing,
                               .path = d->location.path,
                               .subfolder = d->subfolder,
-                              .is_bundle = d->is_bundle };
+                              .is_bundle = d->is_bundle,
+                              .saved_ns = d->is_changed ? d->begun_ns : 0 };
 
     if (local_code_add(d->proj->runtimes, key, &code) != 0)
         return LI_E_NOMEM;

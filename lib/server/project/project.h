@@ -81,6 +81,7 @@ typedef struct project {
     /* for a dry run: whether a start would find esbuild for a source folder */
     int (*has_esbuild)(const struct project *proj, const char *source);
     int would_refuse_code;           /* a dry run has found missing code, for which a start fails */
+    lii_intern outdated;             /* the result of versions_find_outdated, while it is deployed */
     int is_recreating;               /* during template_recreate */
     int is_complete;                 /* the last deployment has succeeded */
     const generation *tried_against; /* during a trial, the running engine; otherwise NULL */

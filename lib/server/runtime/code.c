@@ -1,12 +1,13 @@
-/* code.c - finds the code and the layers of a function: in a folder that a template names, or in a package that the API
- * has unpacked. process.c and replay.c call it before they start a process. */
+/* code.c - finds the code and the layers of a function: in a folder that a template names, in the copy that a
+ * published version has of it, or in a package that the API has unpacked. process.c and replay.c call it before they start a process. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/private.h"
-#include "server/runtime/runtime.h"
+#include "server/runtime/versions.h"
 
 /* ---- code that a template names */
 
@@ -36,6 +37,7 @@ int local_code_add(runtimes *all, const char *key, const local_code *code)
     c->path = append(&room, code->path);
     c->subfolder = append(&room, code->subfolder);
     c->is_bundle = code->is_bundle;
+    c->saved_ns = 0;
     pthread_mutex_lock(&all->process_lock);
     known = lii_table_get(&all->local_codes, key, strlen(key));
     c->replaced = known;
@@ -44,6 +46,8 @@ int local_code_add(runtimes *all, const char *key, const local_code *code)
         free(c);
         c = known;
     }
+    if (code->saved_ns != 0)
+        c->saved_ns = code->saved_ns;
     c->epoch = all->code_epoch;
     c->has_outside_link = LINKS_UNCHECKED;
     if (c != known)
@@ -64,7 +68,7 @@ const local_code *local_code_find(runtimes *all, const char *key)
     return c;
 }
 
-static int has_own_folder(const runtimes *all, const local_code *named)
+int local_code_has_folder(const runtimes *all, const local_code *named)
 {
     return named && named->folder[0] && named->epoch == all->code_epoch;
 }
@@ -96,6 +100,50 @@ static void clean(runtimes *all, const char *folder)
         li_processes_clean(all->processes, parent, NULL);
 }
 
+/* The package of a template's folder only names that folder (project/deploy_code.c). */
+static int is_placeholder(const char *folder)
+{
+    char path[PATH_TEXT];
+    char text[sizeof PLACEHOLDER_TEXT] = "";
+    FILE *file;
+
+    snprintf(path, sizeof path, "%s/README", folder);
+    file = fopen(path, "re");
+    if (!file)
+        return 0;
+    text[fread(text, 1, sizeof text - 1, file)] = '\0';
+    fclose(file);
+    return strcmp(text, PLACEHOLDER_TEXT) == 0;
+}
+
+/* In a cluster, the package of a folder has its files, unless they are too many. */
+static int has_files_in_package(runtimes *all, const char *key)
+{
+    li_api_code *package;
+    int has_files;
+
+    if (!all->context->is_shared || open_code(all, key, &package, NULL) != LI_OK)
+        return 0;
+    has_files = !is_placeholder(li_api_code_get_path(package));
+    li_api_code_close(package);
+    return has_files;
+}
+
+/* The folder from which the code or the layer with this key runs. NULL: it runs from its package. */
+static const local_code *choose_folder(const process_spec *of, const process_code *code, const char *key)
+{
+    const version_part *part = version_copy_find(code->copy, key);
+    const local_code *named = local_code_find(of->all, key);
+
+    if (part)
+        return &part->code;
+    if (!local_code_has_folder(of->all, named))
+        return NULL;
+    if (version_is_published(&of->info) && has_files_in_package(of->all, key))
+        return NULL;
+    return named;
+}
+
 static void log_missing_layer(li_runtime *log, const char *arn)
 {
     char text[600];
@@ -121,8 +169,8 @@ static li_status open_layers(runtimes *all, process_code *code, process_spec *of
 
         if (of->n_layers == MAX_LAYERS)
             break;
-        named = local_code_find(all, arn);
-        if (!path && has_own_folder(all, named)) {
+        named = path ? NULL : choose_folder(of, code, arn);
+        if (named) {
             path = named->folder;
             if (named->subfolder[0])
                 of->layer_sources[of->n_layers] = named;
@@ -171,12 +219,79 @@ static const char *find_bundled_handler(const char *folder, const char *handler)
     return lii_path_exists("%s/%.*s", folder, (int)(name - handler), handler) ? handler : name + 1;
 }
 
+/* Breakpoints name the project's files. */
+static int is_debugged_in_place(const process_spec *of)
+{
+    return freeze_has_debugger_configured(of) && version_is_current(of->all, &of->info, of->attributes);
+}
+
+/* Returns NULL, also if the function has no copy, or why it cannot run. */
+static const char *open_copy(const process_spec *of, process_code *code, li_error *err)
+{
+    if (!version_is_published(&of->info) || is_debugged_in_place(of))
+        return NULL;
+    code->copy = version_copy_open(of->all, &of->info, of->attributes);
+    if (!code->copy && errno != ENOENT) {
+        snprintf(err->text, sizeof err->text, "The copy of the code of %s:%s cannot be read: %.100s", of->info.name,
+                 of->info.full_version, strerror(errno));
+        return err->text;
+    }
+    if (!code->copy || !code->copy->is_removed || of->context->is_shared)
+        return NULL;
+    snprintf(err->text, sizeof err->text,
+             "The code of %s:%s was removed, because only the newest %d versions keep theirs without an alias. Use a "
+             "newer version",
+             of->info.name, of->info.full_version, MAX_UNUSED_VERSIONS);
+    return err->text;
+}
+
+/* What the project lacks now does not concern a version that has a copy. */
+static const char *find_missing(const process_spec *of, const process_code *code, const local_code *named)
+{
+    const local_code *layer = local_code_find_missing_layer(of->all, of->attributes);
+
+    if (code->copy)
+        return NULL;
+    if (named && named->missing[0])
+        return named->missing;
+    return layer ? layer->missing : NULL;
+}
+
+static void use_folder(process_spec *of, const local_code *folder, const version_part *part)
+{
+    of->folder = folder->folder;
+    of->packages = folder->packages;
+    of->is_bundle = folder->is_bundle;
+    if (of->is_bundle)
+        of->handler = find_bundled_handler(of->folder, of->handler);
+    if (!part)
+        return;
+    of->is_copy = 1;
+    of->original = part->original;
+    of->n_copied = part->n_entries;
+}
+
+static li_status use_package(process_spec *of, process_code *code, const char *hash, li_error *err)
+{
+    li_status status = open_code(of->all, hash, &code->code, err);
+
+    if (status != LI_OK)
+        return status;
+    of->folder = li_api_code_get_path(code->code);
+    of->packages = "";
+    of->is_unpacked = 1;
+    if (processes_get(of->all, err))
+        clean(of->all, of->folder);
+    return LI_OK;
+}
+
+/* Returns NULL, or why the function cannot run. */
 static const char *find_code(runtimes *all, process_spec *of, process_code *code, li_runtime *log, li_error *err)
 {
-    const local_code *named = await_local_code(all, member_text(of->attributes, "CodeSha256"));
-    const local_code *missing_layer = local_code_find_missing_layer(all, of->attributes);
-    const char *refusal = allowed_check_function(all, of, err);
-    int is_local = has_own_folder(all, named);
+    const char *hash = member_text(of->attributes, "CodeSha256");
+    const local_code *named = await_local_code(all, hash);
+    const local_code *folder;
+    const char *why;
 
     of->all = all;
     of->context = all->context;
@@ -185,62 +300,57 @@ static const char *find_code(runtimes *all, process_spec *of, process_code *code
     of->connections_host = all->connections_host;
     of->runtime = member_text(of->attributes, "Runtime");
     of->handler = member_text(of->attributes, "Handler");
-    if (refusal)
-        return refusal;
-    if (named && named->missing[0])
-        return named->missing;
-    if (missing_layer)
-        return missing_layer->missing;
+    why = allowed_check_function(all, of, err);
+    if (!why)
+        why = open_copy(of, code, err);
+    if (!why)
+        why = find_missing(of, code, named);
+    if (why)
+        return why;
     if (strcmp(member_text(of->attributes, "PackageType"), "Image") == 0)
         return "Container images are not supported: deploy the function as a zip file";
-    if (!is_local && open_code(all, member_text(of->attributes, "CodeSha256"), &code->code, err) != LI_OK)
+    folder = choose_folder(of, code, hash);
+    if (folder)
+        use_folder(of, folder, version_copy_find(code->copy, hash));
+    else if (use_package(of, code, hash, err) != LI_OK)
         return err->text;
-    of->task_root = of->folder = is_local ? named->folder : li_api_code_get_path(code->code);
-    if (code->code && processes_get(all, err))
-        clean(all, of->folder);
-    of->packages = is_local ? named->packages : "";
-    of->is_unpacked = !is_local;
-    of->is_bundle = is_local && named->is_bundle;
-    if (of->is_bundle)
-        of->handler = find_bundled_handler(of->folder, of->handler);
-    of->is_of_template = named || allowed_has_template_code(all, of->attributes);
+    of->task_root = of->folder;
+    of->is_of_template = named || of->is_copy || allowed_has_template_code(all, of->attributes);
     if (open_layers(all, code, of, log, err) != LI_OK)
         return err->text;
     return NULL;
 }
 
 /* `sam build` follows links and installs packages into the function's folder, but the server runs the source folder as
- * it is. */
+ * it is. A version's copy has only absolute links that lead out of it. */
 static int needs_surroundings(runtimes *all, const process_spec *of)
 {
     local_code *named = (local_code *)(uintptr_t)local_code_find(all, member_text(of->attributes, "CodeSha256"));
+    int is_node = strncmp(of->runtime, "nodejs", 6) == 0;
 
-    if (!has_own_folder(all, named))
+    if (of->is_copy)
+        return is_node && !of->is_bundle && mounts_needs_parent_packages(of->original);
+    if (of->is_unpacked || !named)
         return 0;
     if (named->has_outside_link == LINKS_UNCHECKED)
         named->has_outside_link = mounts_has_outside_link(of->folder);
-    return named->has_outside_link > 0 ||
-           (strncmp(of->runtime, "nodejs", 6) == 0 && mounts_needs_parent_packages(of->folder));
+    return named->has_outside_link > 0 || (is_node && mounts_needs_parent_packages(of->folder));
 }
 
-/* The package of a template's folder only names that folder (project/deploy_code.c). */
-static int is_placeholder(const char *folder)
+/* An earlier release has published such a version, or its code was incomplete or could not be copied. */
+static void warn_of_missing_copy(const process_spec *of)
 {
-    char path[PATH_TEXT];
-    char text[sizeof PLACEHOLDER_TEXT] = "";
-    FILE *file;
+    char text[300];
 
-    snprintf(path, sizeof path, "%s/README", folder);
-    file = fopen(path, "re");
-    if (!file)
-        return 0;
-    text[fread(text, 1, sizeof text - 1, file)] = '\0';
-    fclose(file);
-    return strcmp(text, PLACEHOLDER_TEXT) == 0;
+    if (of->info.full_version[0] == '$' || of->is_unpacked || of->is_copy || freeze_has_debugger_configured(of))
+        return;
+    snprintf(text, sizeof text, "%s:%s has no copy of its code, so it runs the current files of the project",
+             of->info.name, of->info.full_version);
+    machine_notice(of->all, LI_LOG_WARN, text);
 }
 
 /* A build creates its folder before the handler's file, so the folder alone is not enough. */
-static int is_incomplete(runtimes *all, const local_code *named, const cJSON *attributes)
+int local_code_is_incomplete(runtimes *all, const local_code *named, const cJSON *attributes)
 {
     return named->missing[0] || local_code_lacks_handler(all, named, attributes);
 }
@@ -254,7 +364,7 @@ static int version_lacks_code(runtimes *all, const cJSON *attributes)
     int has_no_files;
 
     if (named)
-        return is_incomplete(all, named, attributes);
+        return local_code_is_incomplete(all, named, attributes);
     if (!allowed_has_template_code(all, attributes) || open_code(all, hash, &package, NULL) != LI_OK)
         return 0;
     has_no_files = is_placeholder(li_api_code_get_path(package));
@@ -302,8 +412,15 @@ static void copy_from_latest(runtimes *all, const char *function, cJSON *attribu
  * lacks its code or a layer therefore uses those of $LATEST. */
 void process_complete_version(runtimes *all, const li_function_info *function, cJSON *attributes)
 {
-    if (!all->context->options.keeps_going || strcmp(function->version, "$LATEST") == 0)
+    version_copy *copy;
+
+    if (!all->context->options.keeps_going || !version_is_published(function))
         return;
+    copy = version_copy_open(all, function, attributes);
+    if (copy) {
+        version_copy_close(all, copy);
+        return;
+    }
     if (local_code_find_missing_layer(all, attributes))
         copy_from_latest(all, function->name, attributes, "Layers");
     if (version_lacks_code(all, attributes))
@@ -336,6 +453,7 @@ const char *process_open_code(runtimes *all, process_spec *of, process_code *cod
 
     if (why)
         return why;
+    warn_of_missing_copy(of);
     scratch = scratch_get(all, err);
     if (!scratch)
         return err->text;
@@ -370,6 +488,7 @@ void process_close_code(runtimes *all, process_code *code)
     li_api_code_close(code->code);
     for (i = 0; i < MAX_LAYERS; i++)
         li_api_code_close(code->layers[i]);
+    version_copy_close(all, code->copy);
     layer_tree_release(all, code->tree);
     temp_folder_release(all, code->temp);
 }
@@ -388,7 +507,7 @@ static const char *find_obstacle(runtimes *all, process_spec *of, process_code *
         return reason;
     if (code->code && is_placeholder(of->folder))
         return "Its code is a folder of a template that this server was not started with";
-    if (named && local_code_lacks_handler(all, named, of->attributes))
+    if (named && !code->copy && local_code_lacks_handler(all, named, of->attributes))
         return "The file of its handler is missing";
     if (!command_is_in_package(of->runtime) && command_make_arguments(of, &arguments, text, PATH_TEXT) != 0)
         reason = text;

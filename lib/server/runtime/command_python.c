@@ -59,7 +59,7 @@ static int find_project_venv(const process_spec *of, char out[PATH_TEXT])
 
     if (!of->is_of_template || o->is_container)
         return 0;
-    folder = scratch_find_original(of->all, of->folder);
+    folder = scratch_find_original(of->all, of->original ? of->original : of->folder);
     for (i = 0; o->n_templates > 1 && i < o->n_templates; i++)
         if (is_in_folder_of(o->templates[i], folder) && find_venv_of(folder, o->templates[i], out))
             return 1;

@@ -8,6 +8,7 @@
 
 #include "base/slice.h"
 #include "server/runtime/debug_session.h"
+#include "server/runtime/versions.h"
 
 enum { UPLOAD_TICKS = 10 }; /* between two looks at functions that the Lambda API changes */
 enum { TICK_MS = 20 };
@@ -102,6 +103,31 @@ static debug_session *find_session(const runtimes *all, const char *name)
     return found;
 }
 
+/* The debugger's process runs $LATEST from the project's files. */
+static int is_old_version(const debug_session *s, const li_init *init)
+{
+    li_function_info version = { .size = sizeof version };
+    cJSON *attributes;
+    const char *json;
+    char text[500];
+    size_t len;
+    int is_old;
+
+    if (li_init_describe(init, &version) != LI_OK || !version_is_published(&version))
+        return 0;
+    json = li_init_get_attributes(init, &len);
+    attributes = cJSON_ParseWithLength(json, len);
+    is_old = !version_is_current(s->sessions->all, &version, attributes);
+    cJSON_Delete(attributes);
+    if (!is_old)
+        return 0;
+    snprintf(text, sizeof text,
+             "--debug %s: version %s runs without the debugger, because the function has changed since", s->id,
+             version.full_version);
+    machine_notice(s->sessions->all, LI_LOG_WARN, text);
+    return 1;
+}
+
 /* An environment of provisioned concurrency would keep the process without having an invocation for it. */
 static int is_debugged(debug_session *s, const li_init *init)
 {
@@ -111,8 +137,10 @@ static int is_debugged(debug_session *s, const li_init *init)
     char text[400];
 
     g->n_requests--;
-    if (!is || strcmp(li_init_get_initialization_type(init), "on-demand") == 0)
-        return is;
+    if (!is || is_old_version(s, init))
+        return 0;
+    if (strcmp(li_init_get_initialization_type(init), "on-demand") == 0)
+        return 1;
     snprintf(text, sizeof text, "--debug %s: provisioned concurrency runs without the debugger; invoke $LATEST instead",
              s->id);
     machine_notice(all, LI_LOG_WARN, text);

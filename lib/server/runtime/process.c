@@ -278,7 +278,7 @@ void process_drain(void *of)
             li_process_read(e->children[i].process);
     tell_memory(e);
     if (e->function[0])
-        spares_note_use(e->all, e->function);
+        spares_note_use(e->all, e->function, &e->code);
 }
 
 static void on_end(void *user, int32_t status, int32_t is_out_of_memory)
@@ -396,7 +396,7 @@ static int take_over_spare(environment *e, const process_spec *of)
     if (!e->all->spares.is_on || !spare_is_possible(of))
         return 0;
     strcpy(e->function, of->info.name);
-    spares_note_use(e->all, e->function);
+    spares_note_use(e->all, e->function, &e->code);
     s = temp_folder_is_inherited(e->code.temp) ? NULL : spares_take(of);
     if (!s)
         return 0;

@@ -19,6 +19,7 @@
 
 #include "base/notices.h"
 #include "base/buf.h"
+#include "base/intern.h"
 #include "server/common/common.h"
 
 typedef struct runtime_connection runtime_connection;
@@ -33,9 +34,10 @@ enum { LINKS_UNCHECKED = -1 };
 /* Code that a template names, by the hash of its package or the ARN of its layer. */
 typedef struct local_code {
     const char *folder, *packages, *missing, *path; /* as in li_project_code */
-    const char *subfolder;  /* of /opt, for a layer that runs from its source: "python" or "nodejs"; otherwise "" */
-    int is_bundle;          /* the server has built it with esbuild */
-    _Atomic unsigned epoch; /* of runtimes, when it was last added */
+    const char *subfolder;     /* of /opt, for a layer that runs from its source: "python" or "nodejs"; otherwise "" */
+    int is_bundle;             /* the server has built it with esbuild */
+    _Atomic uint64_t saved_ns; /* when a deployment last had changed files for it, by file_now_ns; 0: never */
+    _Atomic unsigned epoch;    /* of runtimes, when it was last added */
     _Atomic int has_outside_link; /* a link in the folder leads out of it; or LINKS_UNCHECKED */
     struct local_code *replaced;  /* the previous one with its key, which a process may still use; NULL: none */
 } local_code;
@@ -76,8 +78,25 @@ typedef struct spare_list {
     uint64_t due_ms;               /* of the next check; it belongs to the main loop */
     pthread_mutex_t lock;          /* guards the following */
     spare_name recent[MAX_SPARES]; /* most recently used first */
+    int ran_copy[MAX_SPARES];      /* of each of those: its last cold start was of a version's copy */
     spare_slot slots[MAX_SPARES];
 } spare_list;
+
+/* The copies from which published versions run (versions.h). */
+typedef struct version_store {
+    pthread_mutex_t write_lock; /* held while the folder is changed; it guards `checked` */
+    lii_intern checked; /* the origins whose latest snapshot the current deployment has found to be up to date */
+    _Atomic int is_sweep_due;
+    pthread_mutex_t lock;      /* guards the following; it is taken after write_lock */
+    char folder[PATH_TEXT];    /* "": it is not known yet. It never changes afterwards */
+    struct version_copy *open; /* a list */
+} version_store;
+
+#define VERSION_STORE_INIT                                                                                             \
+    {                                                                                                                  \
+        .write_lock = PTHREAD_MUTEX_INITIALIZER, .checked = { { .allocator = &lii_malloc_allocator } },                \
+        .lock = PTHREAD_MUTEX_INITIALIZER                                                                              \
+    }
 
 typedef struct runtimes {
     server_context *context;
@@ -133,6 +152,7 @@ typedef struct runtimes {
     char why_no_mounts[300];
 
     spare_list spares;
+    version_store versions;
 
     struct debug_sessions *debug; /* NULL: --debug is not given */
     _Atomic int is_retry_due;     /* see connections_retry_held */
@@ -167,6 +187,17 @@ li_status allowed_add_function(runtimes *all, const char *input, const char *sha
 /* ---- code.c */
 int local_code_add(runtimes *all, const char *key, const local_code *code); /* copies both; -1: out of memory */
 const local_code *local_code_find(runtimes *all, const char *key);          /* NULL: no template names it */
+
+/* ---- versions.c */
+/* Copies the folders of a version that has just been published. A failure is logged. Any thread. */
+void versions_add(runtimes *all, li_engine *engine, const li_function_info *version, int is_of_template);
+void versions_begin_deployment(runtimes *all);
+/* Adds the path, as in local_code, of the code that has changed since the newest version of a function was published,
+ * although $LATEST has not. That happens while the server is not running. */
+void versions_find_outdated(runtimes *all, li_engine *engine, lii_intern *paths);
+
+/* ---- versions_sweep.c: on the main loop. Removes the copies that are not needed, if that is due. */
+void versions_sweep(runtimes *all);
 
 /* ---- process.c */
 /* Let SIGTERM handlers and extensions finish, after all engines are freed. 0: an extension has not ended in time. */
@@ -247,12 +278,15 @@ typedef struct process_spec {
     int is_of_template;
     int is_bundle;       /* as in local_code */
     int is_unpacked;     /* it runs from a copy of a package, and not from a folder of the project */
+    int is_copy;         /* it runs from the copy that a published version has of such a folder */
+    uint64_t n_copied;   /* the files and folders in that copy */
     uint16_t debug_port; /* of its debugger; 0: it has none */
     int is_replay;       /* it runs once, against a history (replay.c) */
     int is_spare;        /* it waits for a cold start (spare.h) */
 
     /* Paths as the server sees them. */
     const char *folder;
+    const char *original;           /* the project's folder, of which that may be a copy */
     const char *packages;           /* a second folder on the module path; "": none */
     const char *layers[MAX_LAYERS]; /* folders, or zip files of --layer */
     const char *layer_arns[MAX_LAYERS];
@@ -272,6 +306,7 @@ typedef struct process_spec {
 /* The files that an execution environment holds on to. */
 typedef struct process_code {
     li_api_code *code, *layers[MAX_LAYERS]; /* code is NULL if the function runs from a folder of the project */
+    struct version_copy *copy;              /* NULL: it is no published version, or that has no copy */
     struct layer_tree *tree;
     struct temp_folder *temp;
     char scripts[PATH_TEXT];
@@ -297,6 +332,8 @@ int allowed_has_template_code(const runtimes *all, const cJSON *attributes);
 
 /* ---- code.c */
 #define PLACEHOLDER_TEXT "This is run from "            /* how the README in the package of a template's folder begins */
+int local_code_has_folder(const runtimes *all, const local_code *named); /* from which it can run; named may be NULL */
+int local_code_is_incomplete(runtimes *all, const local_code *named, const cJSON *attributes);
 int32_t process_can_run(void *all, const li_function_info *function, const char *attributes, size_t len, li_error *why);
 void process_complete_version(runtimes *all, const li_function_info *function, cJSON *attributes);
 /* Find the code by the function's attributes, merge its layers and create its /tmp. Returns NULL, or why the function

@@ -1,8 +1,9 @@
 /* spare.c - one spare process: starts it, and hands it over to an execution environment or discards it. spares.c and
  * process.c call it. The other side is in scripts/spare.cjs and scripts/_lambdainvoke_spare.py.
  *
- * A build replaces the folder of a bundle, and a mount would keep the old one. So the spare of a bundle has an empty
- * folder at /var/task, which gets hard links to the bundle's files when the spare is handed over. */
+ * A build replaces the folder of a bundle, and a mount would keep the old one. Each published version has another
+ * folder too. So their spares have an empty folder at /var/task, which gets hard links to the files when the spare is
+ * handed over. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -11,8 +12,6 @@
 #include <unistd.h>
 
 #include "server/runtime/spare.h"
-
-enum { MAX_BUNDLE_FILES = 1000 }; /* linking many more would take longer than starting a process */
 
 struct spare {
     runtimes *all;
@@ -138,7 +137,7 @@ spare *spare_start(const process_spec *of, process_code *code)
     s->input = -1;
     pthread_mutex_init(&s->lock, NULL);
     own.is_spare = 1;
-    if (of->is_bundle && of->temp[0])
+    if ((of->is_bundle || of->is_copy) && of->temp[0])
         own.spare_folder = s->folder;
     if (!own.spare_folder || make_bundle_folder(s) == 0)
         is_started = command_make(&own, NULL, &command, why, sizeof why) == 0 && start_waiting(s, &own, &command) == 0;
@@ -163,7 +162,7 @@ static int link_bundle(const char *bundle, const char *to)
 
     while (is_linked && walk_next(&w)) {
         snprintf(path, sizeof path, "%s/%s", to, w.below);
-        if (++n_files > MAX_BUNDLE_FILES)
+        if (++n_files > MAX_LINKED_FILES)
             is_linked = 0;
         else if (!w.is_link && S_ISDIR(w.info.st_mode))
             is_linked = mkdir(path, 0755) == 0 && walk_enter(&w) >= 0;

@@ -11,6 +11,8 @@
 
 #include "server/runtime/runtime.h"
 
+enum { MAX_LINKED_FILES = 1000 }; /* for a spare; linking many more would take longer than starting a process */
+
 typedef struct spare spare;
 
 /* ---- spare_rules.c */
@@ -29,7 +31,8 @@ void spare_free(spare *s);    /* after it was handed over, and the handle of its
 void spare_discard(spare *s); /* kills and frees one that was not handed over, without waiting; NULL is allowed */
 
 /* ---- spares.c: any thread may call these */
-void spares_note_use(runtimes *all, const char *function); /* it is starting, or has responded */
-spare *spares_take(const process_spec *of);                /* NULL: there is none that fits */
+void spares_note_use(runtimes *all, const char *function,
+                     const process_code *code); /* it is starting, or has responded */
+spare *spares_take(const process_spec *of);     /* NULL: there is none that fits */
 
 #endif

@@ -68,9 +68,13 @@ static int has_site_module(const process_spec *of)
     return 0;
 }
 
-/* A package gets a new folder with each change, and so does the copy of a command's output. */
+/* A package gets a new folder with each change, and so does the copy of a command's output. The copy of a version can
+ * be linked into the spare's /var/task, but the dynamic loader would not notice its libraries there. */
 static int has_lasting_folder(const process_spec *of)
 {
+    if (of->is_copy)
+        return of->temp[0] && !of->needs_surroundings && of->n_copied <= MAX_LINKED_FILES &&
+               !has_file(of->folder, "", "lib");
     return !of->is_unpacked && scratch_find_original(of->all, of->folder) == of->folder;
 }
 
@@ -131,7 +135,7 @@ static void add_command(lii_buf *key, const process_spec *of, const process_comm
     for (char *const *each = command->variables; *each; each++)
         if (!is_late(*each))
             lii_buf_add(key, *each, strlen(*each) + 1);
-    lii_buf_addf(key, "%u %s\n", (unsigned)of->all->n_generations, of->folder);
+    lii_buf_addf(key, "%u %s\n", (unsigned)of->all->n_generations, of->is_copy ? of->original : of->folder);
 
     /* the dynamic loader remembers which folders of LD_LIBRARY_PATH were missing at the start */
     snprintf(libraries, sizeof libraries, "%s/lib", of->folder);
@@ -151,7 +155,7 @@ uint64_t spare_make_key(const process_spec *of)
     general.is_spare = 1;
     if (of->temp[0])
         general.temp = "temp";
-    if (of->is_bundle)
+    if (of->is_bundle || of->is_copy)
         general.spare_folder = "bundle";
     lii_buf_init(&key, &lii_malloc_allocator);
     if (spare_is_possible(of) && command_make(&general, NULL, &command, why, sizeof why) == 0)

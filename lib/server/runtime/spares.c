@@ -9,6 +9,7 @@
 #include <sys/eventfd.h>
 
 #include "server/runtime/spare.h"
+#include "server/runtime/versions.h"
 
 enum { SPARE_CHECK_MS = 200 };
 
@@ -22,7 +23,7 @@ static spare_slot *find_slot_locked(spare_list *list, const char *function)
 
 /* ---- for cold starts and responses */
 
-void spares_note_use(runtimes *all, const char *function)
+void spares_note_use(runtimes *all, const char *function, const process_code *code)
 {
     spare_list *list = &all->spares;
     int was_checking;
@@ -32,7 +33,9 @@ void spares_note_use(runtimes *all, const char *function)
     while (i + 1 < MAX_SPARES && strcmp(list->recent[i], function) != 0)
         i++;
     memmove(list->recent + 1, list->recent, i * sizeof list->recent[0]);
+    memmove(list->ran_copy + 1, list->ran_copy, i * sizeof list->ran_copy[0]);
     strcpy(list->recent[0], function);
+    list->ran_copy[0] = code->copy != NULL;
     list->has_new_use = 1;
     was_checking = list->is_checking;
     list->is_checking = 1;
@@ -131,19 +134,35 @@ static void assign_slots(spare_list *list)
     }
 }
 
-/* Discard the spare if it no longer fits the function's $LATEST, and start one if there is none. */
+static int has_run_copy(spare_list *list, const char *function)
+{
+    int has = 0;
+
+    pthread_mutex_lock(&list->lock);
+    for (size_t i = 0; i < MAX_SPARES; i++)
+        if (strcmp(list->recent[i], function) == 0)
+            has = list->ran_copy[i];
+    pthread_mutex_unlock(&list->lock);
+    return has;
+}
+
+/* Discard the spare if it no longer fits, and start one if there is none. It is for $LATEST, or for the newest version
+ * if the last cold start was of a version. */
 static void renew_spare(runtimes *all, spare_slot *slot, const li_function_info *info)
 {
     spare_list *list = &all->spares;
     process_spec of = { .address = "", .initialization = "", .log_stream = "", .is_spare = 1, .info = *info };
     process_code code = { .code = NULL };
     li_error err = LI_ERROR_INIT;
-    cJSON *attributes = NULL;
+    li_engine *engine = all->context->current->engine;
+    li_function_info newest;
+    cJSON *attributes;
     spare *s = NULL;
     uint64_t key = 0;
 
-    li_function_get_attributes(all->context->current->engine, info->name, LI_Z, NULL, 0, lii_doc_receive, &attributes,
-                               NULL);
+    if (has_run_copy(list, info->name) && version_find_newest(engine, info->name, &newest))
+        of.info = newest;
+    attributes = version_read_attributes(engine, &of.info);
     of.attributes = attributes;
     if (attributes && !process_open_code(all, &of, &code, NULL, &err))
         key = spare_make_key(&of);

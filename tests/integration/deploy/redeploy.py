@@ -42,7 +42,7 @@ def old_versions_run_after_a_restart(folder):
     with start(folder, "--data", folder + "/data") as host:
         assert host.invoke("Inline:1")[2] == b'"one"'
         assert host.invoke("Inline:2")[2] == b'"two"'
-        assert host.invoke("Folder:1")[2] == b'"two"'  # a folder is not copied
+        assert host.invoke("Folder:1")[2] == b'"one"'
         assert host.invoke("Folder:2")[2] == b'"two"'
 
 

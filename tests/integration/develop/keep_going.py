@@ -119,10 +119,13 @@ def check_versions_wait():
         p.save("dist/app.py", code)
         p.save("layer/python/shared.py", "")
         wait_until("both executions", lambda: advance() == ["success"] * 2, server=p.process)
+        wait_until("the deployment", lambda: not admin(p, "problems")["Stopped"], server=p.process)
+        complete = json.loads(p.host.call("GET", "/2015-03-31/functions/Later/aliases/live")[2])["FunctionVersion"]
+        assert p.host.call("POST", "/2015-03-31/functions/Later/aliases", {"Name": "copied", "FunctionVersion": complete})[0] == 201
         shutil.rmtree(p.path("dist"))
         wait_until("the missing code", lambda: admin(p, "problems")["Stopped"], server=p.process)
-        send("Later:2", "Later:live")
-        assert advance() == ["success"] * 2
+        send("Later:copied", "Later:live", "Later:live")
+        assert advance() == ["success"] * 3
     with p:
         assert advance() == []
     p.save("dist/app.py", code)

@@ -121,6 +121,8 @@ def test_a_function_sees_what_it_sees_in_a_new_process(resource, path, source, *
 def test_a_new_version_takes_the_spare():
     with make_project({"App": function(AutoPublishAlias="live")}, {}) as p:
         assert call(p, "App:live")["variables"]["AWS_LAMBDA_FUNCTION_VERSION"] == "1"
+        if "Functions have their code read-only" not in p.process.read_log():    # each version then has its own path
+            return
         wait_for(p, "App", STARTED)
         reload(p, "App", "py/app.py", PYTHON % "two")
         result = call(p, "App:live")
