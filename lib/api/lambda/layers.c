@@ -234,16 +234,24 @@ static li_status remove_layer_version(li_api *api, const char *name, const char 
     return LI_OK;
 }
 
+/* A function runs without a layer version that was deleted, so a client must not delete those of a template. */
 static void delete_layer_version(lii_request *request)
 {
     li_error err = LI_ERROR_INIT;
+    const cJSON *version;
     li_status status = LI_OK;
     char name[160];
 
     lii_layer_name_in(request->parts[0].ptr, name);
     if (check_number(request, request->parts[1].ptr) != 0 || lii_layers_lock(request) != 0)
         return;
-    if (lii_layer_version(request->api, name, request->parts[1].ptr))
+    version = lii_layer_version(request->api, name, request->parts[1].ptr);
+    if (request->api->refuses_code && lii_doc_get(version, "CodeOfTemplate"))
+        status = lii_fail(&err, LI_E_DENIED, LI_DETAIL_NONE, name, LI_Z,
+                          "This version of %.64s cannot be deleted through the API, because a template has published "
+                          "it. Start lambdainvoked with --allow-code",
+                          name);
+    else if (version)
         status = remove_layer_version(request->api, name, request->parts[1].ptr, &err);
     pthread_mutex_unlock(&request->api->changing);
     lii_reply_result(request, 204, status, &err);

@@ -21,12 +21,14 @@ void li_private_api_seal_templates(li_api *api, int32_t allows_code)
 
 /* ---- comparing */
 
+static const char *text_or_empty(const cJSON *item)
+{
+    return cJSON_IsString(item) ? item->valuestring : "";
+}
+
 static int is_same_text(const cJSON *a, const cJSON *b)
 {
-    const char *first = cJSON_GetStringValue(a);
-    const char *second = cJSON_GetStringValue(b);
-
-    return strcmp(first ? first : "", second ? second : "") == 0;
+    return strcmp(text_or_empty(a), text_or_empty(b)) == 0;
 }
 
 static int has_same_text(const cJSON *a, const cJSON *b, const char *name)

@@ -85,6 +85,9 @@ def test_changes_are_refused(p: Project) -> None:
     check_refused(p.host, "/Folder/configuration", repeated, "Environment")
     check_refused(p.host, "/Folder/configuration", {**CHANGED, "TemplateSeal": None, "TemplateCodeSha256": ""}, "Environment")
     check_refused(p.host, "/Folder/code", upload(zipped("index.py", "pass")), "code")
+    status, _, text = p.host.call("DELETE", "/2018-10-31/layers/Own/versions/1")
+    assert status == 403 and b"--allow-code" in text, text
+    ask(p.host, "DELETE", "/2018-10-31/layers/mine/versions/1")
     shown = ask(p.host, "GET", FUNCTIONS + "/Folder/configuration")
     assert shown["Timeout"] == 60 and "TemplateSeal" not in shown, shown
     assert result(p.host, "Folder") == "template"
