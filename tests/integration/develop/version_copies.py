@@ -85,6 +85,18 @@ def test_restarts() -> None:
         assert (result(p, "F:first"), result(p, "F:live")) == ("one a x", "six a y")
 
 
+def test_latest_published() -> None:
+    provider = {"Arn": "arn:aws:lambda:us-east-1:000000000000:capacity-provider:c", "PerExecutionEnvironmentMaxConcurrency": 2}
+    p = python_project("--data", "data", CapacityProviderConfig=provider, MemorySize=2048)
+    with p:
+        edit(p, "src/app.py", "one", "two")
+        assert result(p, "F") == "two a x"
+        assert os.path.exists(p.path("data/versions/F:$LATEST.PUBLISHED.version"))
+    p.change("src/app.py", "two", "six")
+    with p:
+        assert result(p, "F") == "six a x"
+
+
 def test_the_limit() -> None:
     with python_project("--data", "data") as p:
         ask(p, "POST", "/_lambdainvoke/functions/F/pause")
@@ -140,6 +152,7 @@ def main() -> None:
     test_rolling_back()
     test_rolling_back("--no-mounts")
     test_restarts()
+    test_latest_published()
     test_the_limit()
     if shutil.which("node") and os.path.exists(ESBUILD):
         test_node_finds_what_is_above_its_folder()
