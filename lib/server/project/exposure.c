@@ -51,15 +51,19 @@ static void print_addresses(void *user, const li_private_route *route)
         printf(" and ");
     }
     print_listener(o, o->address, o->port, route->is_websocket);
-    printf("%s\n", route->prefix);
+    project_print_masked(s->proj, "", route->prefix);
+    putchar('\n');
 }
 
 static void print_closed_route(void *user, const li_private_route *route)
 {
+    section *s = user;
+
     if (!route->unchecked || !printed_is_new(&exposure_items, route->prefix, route->name))
         return;
-    begin_line(user);
-    printf("%s of %s: %s\n", route->name, route->api[0] ? route->api : "a load balancer", route->unchecked);
+    begin_line(s);
+    project_print_masked(s->proj, "", route->name);
+    printf(" of %s: %s\n", route->api, route->unchecked);
 }
 
 /* The annotation "Urls" has a configuration for each qualifier. */

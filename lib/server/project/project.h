@@ -108,7 +108,9 @@ li_status template_apply(project *proj, generation *g, deploy_mode mode, li_erro
 /* after a reload, only what has changed */
 void project_print_summary(const project *proj, int is_reload);
 void project_print_exposure(const project *proj); /* the routes' addresses and the closed routes, if they are new */
-void warnings_end_start(project *proj);           /* prints the warnings that stop functions from running */
+/* Prints `before`, and then a text of the template without the values of its NoEcho parameters. */
+void project_print_masked(const project *proj, const char *before, const char *text);
+void warnings_end_start(project *proj); /* prints the warnings that stop functions from running */
 
 /* ---- deploy_code.c: call is a CreateFunction or a PublishLayerVersion */
 enum { DEPLOY_KEY_SIZE = 600, DEPLOY_ORIGIN_SIZE = 3 * PATH_MAX };

@@ -15,10 +15,9 @@ enum { FUNCTIONS_LISTED = 20 };
 
 static printed_set summary_items; /* of the last summary */
 
-/* For a text of the template, which may have the value of a NoEcho parameter. */
-static void print_masked(const project *proj, const char *before, const char *text)
+void project_print_masked(const project *proj, const char *before, const char *text)
 {
-    char *masked = li_private_project_mask(proj->templates, text, 0);
+    char *masked = proj->templates ? li_private_project_mask(proj->templates, text, 0) : strdup(text);
 
     printf("%s%s", before, masked ? masked : "?");
     free(masked);
@@ -29,7 +28,7 @@ static void print_list(const project *proj, const char *label, const cJSON *list
     const cJSON *each;
 
     cJSON_ArrayForEach(each, list) {
-        print_masked(proj, each == list->child ? label : " or ", cJSON_IsString(each) ? each->valuestring : "");
+        project_print_masked(proj, each == list->child ? label : " or ", cJSON_IsString(each) ? each->valuestring : "");
     }
 }
 
@@ -56,7 +55,7 @@ static void print_route_notes(const project *proj, const cJSON *options)
     const char *service = member_text(options, member_text(options, "uri")[0] ? "uri" : "integrationSubtype");
 
     if (service[0])
-        print_masked(proj, " calls ", service);
+        project_print_masked(proj, " calls ", service);
     if (cJSON_HasObjectItem(options, "mock"))
         printf(" (mock)");
     if (has_stand_ins && strcmp(unsupported, LII_WEB_ACL_REFUSAL) == 0)
@@ -87,7 +86,7 @@ static void print_route_notes(const project *proj, const cJSON *options)
 static void print_url(const project *proj, li_slice method, const char *address, const char *path)
 {
     printf("%.*s ", (int)method.len, method.ptr);
-    print_masked(proj, address, path);
+    project_print_masked(proj, address, path);
 }
 
 /* METHOD and address of a route. */
@@ -137,7 +136,8 @@ static void print_next(const project *proj, const char *id, const char *expressi
     at = (time_t)next;
     if (n > 0)
         strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", gmtime_r(&at, &day));
-    printf("%s%s%s, next run: %s", expression, zone[0] ? " in " : "", zone, text);
+    project_print_masked(proj, "", expression);
+    printf("%s%s, next run: %s", zone[0] ? " in " : "", zone, text);
     li_schedule_free(schedule);
 }
 
@@ -153,10 +153,21 @@ static const struct caller {
 
 static void print_caller(const project *proj, const char *address, const struct caller *c, const char *source)
 {
-    printf("%s %s", c->says, source);
-    if (proj->context->options.admin && c->sample)
-        printf(": curl -d '{\"%s\":\"%s\",%s}' %s/_lambdainvoke/occur/%s", c->member, source, c->sample, address,
-               c->kind);
+    fputs(c->says, stdout);
+    project_print_masked(proj, " ", source);
+    if (!proj->context->options.admin || !c->sample)
+        return;
+    printf(": curl -d '{\"%s\":", c->member);
+    project_print_masked(proj, "\"", source);
+    printf("\",%s}' %s/_lambdainvoke/occur/%s", c->sample, address, c->kind);
+}
+
+static void print_rule(const project *proj, const cJSON *options)
+{
+    const char *bus = member_text(options, "bus");
+
+    project_print_masked(proj, "EventBridge rule ", member_text(options, "ruleName"));
+    project_print_masked(proj, " on the bus ", bus[0] ? bus : "default");
 }
 
 static void print_mapping(const project *proj, const char *address, const char *arn)
@@ -166,7 +177,7 @@ static void print_mapping(const project *proj, const char *address, const char *
 
     if (strstr(arn, ":kinesis:"))
         stream = strstr(arn, ":stream/");
-    print_masked(proj, "    event source ", arn);
+    project_print_masked(proj, "    event source ", arn);
     if (proj->context->options.admin && stream && !endpoints_find(&proj->context->options, "kinesis"))
         printf(": curl -d hello '%s/_lambdainvoke/streams/%s/records?key=a'", address, stream + 8);
     if (proj->context->options.admin && queue && !endpoints_find(&proj->context->options, "sqs"))
@@ -196,8 +207,7 @@ static void print_trigger(const project *proj, const char *address, const char *
     else if (i < sizeof callers / sizeof callers[0])
         print_caller(proj, address, &callers[i], member_text(options, callers[i].member));
     else if (strcmp(kind, "events") == 0)
-        printf("EventBridge rule %s on the bus %s", member_text(options, "ruleName"),
-               member_text(options, "bus")[0] ? member_text(options, "bus") : "default");
+        print_rule(proj, options);
     else
         printf("%s", kind);
     if (strcmp(member_text(input, "State"), "DISABLED") == 0)
@@ -367,7 +377,7 @@ static void print_output(const project *proj, const cJSON *item)
     lii_buf_init(&value, &lii_malloc_allocator);
     if (cluster_url_replace(&value, given, url) == LI_OK) {
         fputs(member_text(item, "LogicalId"), stdout);
-        print_masked(proj, " = ", value.data);
+        project_print_masked(proj, " = ", value.data);
         putchar('\n');
         if (strncmp(value.data, url, strlen(url)) == 0)
             print_browser_url(proj, value.data + strlen(url));

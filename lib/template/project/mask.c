@@ -83,7 +83,7 @@ static void add_masked_string(const li_project *p, lii_json_value string, lii_bu
         out->status = LI_E_NOMEM;
         return;
     }
-    lii_json_text(string, text, (size_t)string.len + 1);
+    lii_json_copy(string, text, (size_t)string.len + 1);
     lii_buf_init(&masked, &lii_malloc_allocator);
     add_masked(p, text, &masked);
     lii_buf_add_byte(out, '"');

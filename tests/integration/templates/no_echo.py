@@ -5,6 +5,7 @@ import os
 import subprocess
 
 from deploy.deploy_site import FUNCTIONS, Site, event, function, resource, template, temporary_folder
+from deploy.stand_ins import ProductionSite
 from harness import TIMEOUT_S
 
 VALUES = {"Password": 'hunter"two\\', "Login": "alfred:opensesame", "Hosts": "first.example, second.example", "Pin": "719",
@@ -23,7 +24,8 @@ def make_template(**rules):
                  "HOST": {"Fn::Select": [1, ref("Hosts")]}, "JSON": {"Fn::ToJsonString": {"p": ref("Password")}}, "PEM": ref("Pem")}
     document = template(
         Show=function({"Fn::Sub": "# ${Path}\ndef handler(e, c): pass"}, Environment={"Variables": variables},
-                      Events={"Hook": event("Api", Path={"Fn::Sub": "/hook/${Path}"}, Method="post")}),
+                      Events={"Hook": event("Api", Path={"Fn::Sub": "/hook/${Path}"}, Method="post", Auth={"ApiKeyRequired": True}),
+                              "Topic": event("SNS", Topic={"Fn::Sub": "arn:aws:sns:us-east-1:000000000000:${Path}"})}),
         Child=resource("Serverless::Application", Location="child.json", Parameters={"Secret": ref("Inner")}))
     parameters = {name: {"Type": "String", "NoEcho": True, **rules.get(name, {})} for name in VALUES}
     parameters["Hosts"]["Type"] = "CommaDelimitedList"
@@ -58,6 +60,8 @@ def check_dry_run(site):
         show = next(each for each in calls if each.get("Call") == "CreateFunction" and each["LogicalId"] == "Show")
         variables = show["Input"]["Environment"]["Variables"]
         assert (variables["PLAIN"], variables["URL"]) == ("****", "postgres://me:****@db/visible"), variables
+        assert show["Input"]["FunctionName"] == "Show" and variables["JSON"] == '{"p":"****"}', show
+        assert {value for name, value in variables.items() if name not in ("URL", "JSON")} == {"****"}, variables
 
 
 def check_errors(site):
@@ -80,6 +84,9 @@ def check_start(site):
         assert server.ask("GET", FUNCTIONS + "/Show/configuration")["Environment"]["Variables"]["PART"] == "opensesame"
         expect_hidden(server.read_log())
         assert not list_open_files(site)
+    with ProductionSite(site.folder, template_options=site.template_options).run(make_template()) as server:
+        server.process.wait_for_log(r"POST /hook/\*{4} of \w+: no API key")
+        expect_hidden(server.read_log())
     for file in site.data.glob("*.*"):  # as release 0.9 has left them
         file.chmod(0o644)
     assert len(list_open_files(site)) >= 2
