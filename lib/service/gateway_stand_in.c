@@ -47,7 +47,7 @@ const char *lii_gateway_find_unchecked(const li_trigger *t)
     if (lii_option_json(t, "jwt").type != LII_JSON_NONE || lii_slice_is(security, "JWT"))
         return "the signature of a JWT cannot be verified";
     if ((keys.type != LII_JSON_NONE || lii_slice_is(security, "API key")) && !has_own_key(keys))
-        return "no API key of its API has a Value";
+        return "no API key of its API has a known Value";
     if (lii_slice_is(security, "IAM"))
         return "IAM authorization is not supported";
     return lii_gateway_has_web_acl(t) ? "AWS WAF is not supported" : NULL;
@@ -82,15 +82,17 @@ static void describe_route(const route_listing *listing, const li_trigger *t)
     li_slice method = lii_option_text(t, "method");
     li_slice path = lii_option_text(t, "path");
     char api[300], name[1200];
-    char prefix[500] = "";
+    char prefix[500];
     li_private_route route = { api, prefix, name, lii_gateway_find_unchecked(t),
                                strcmp(t->kind->name, "apigw-ws") == 0 };
 
     snprintf(api, sizeof api, "%.*s", LII_TEXT(id));
     if (!is_balancer)
         snprintf(prefix, sizeof prefix, "/_aws/execute-api/%s/%.*s", api, LII_TEXT(stage));
-    else if (api[0])
-        snprintf(prefix, sizeof prefix, "/_aws/elb/%s", api);
+    else /* a target group without a load balancer is served under any name */
+        snprintf(prefix, sizeof prefix, "/_aws/elb/%s", api[0] ? api : "NAME");
+    if (!api[0])
+        route.api = "a load balancer";
     if (key.len > 0)
         snprintf(name, sizeof name, "%.*s", (int)key.len, key.ptr);
     else

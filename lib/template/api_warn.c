@@ -2,6 +2,7 @@
  * the limits of usage plans, API events of state machines, web ACLs, and a load balancer's authentication. template.c
  * calls lii_apis_warn after all resources are read. api_route.c warns about the routes themselves. */
 #include "base/private.h"
+#include "base/slice.h"
 #include "template/api.h"
 
 /* Without warnings about values that only AWS knows: they take no part in invoking. */
@@ -83,41 +84,74 @@ static void close_target_groups(li_template *t, const lii_node *closed)
     }
 }
 
-/* Notes what a web ACL protects: a slash and the ID of a REST API, or "alb" for all load balancers. */
-static void check_web_acl(li_template *t, const lii_resource *r, lii_node *guarded)
+/* What a web ACL protects: the routes of these kinds of trigger, in one REST API or, if that is NULL, in all. */
+typedef struct acl_target {
+    const char *api;
+    const char *kinds;
+} acl_target;
+
+/* The resource of the template that a Ref or a Fn::GetAtt names, or NULL. */
+static const lii_resource *find_referred(li_template *t, const lii_node *given)
+{
+    const lii_node *attribute = lii_tree_get(given, "Fn::GetAtt");
+    const char *id = lii_tree_text_or(attribute ? lii_tree_first_of(attribute) : lii_tree_get(given, "Ref"), "");
+
+    return lii_resource_find(t, lii_tree_copy(&t->tree, id, strcspn(id, ".")));
+}
+
+/* An ARN that only AWS knows may be that of any REST API or load balancer. */
+static acl_target find_acl_target(li_template *t, const lii_node *given)
 {
     static const char mark[] = "/restapis/";
-    const char *arn = lii_tree_text_or(resolved(t, lii_tree_get(r->properties, "ResourceArn")), "");
+    const lii_resource *referred = find_referred(t, given);
+    const char *arn = lii_tree_text_or(resolved(t, given), "");
     const char *api = strstr(arn, mark);
 
     if (api) {
         api += strlen(mark);
-        lii_tree_put_text(&t->tree, guarded, lii_tree_format(&t->tree, "/%.*s", (int)strcspn(api, "/"), api), "");
-    } else if (strstr(arn, ":loadbalancer/")) {
-        lii_tree_put_text(&t->tree, guarded, "alb", "");
+        return (acl_target){ lii_tree_copy(&t->tree, api, strcspn(api, "/")), "apigw-rest" };
     }
-    if (lii_api_warns_of_protection(t))
-        lii_api_warn(t, NULL, lii_tree_get(r->at, "Type"),
-                     "AWS WAF is not supported, so the routes behind it respond with 501. In tests and with --admin, "
-                     "requests that the web ACL would block are served");
+    if (referred ? strstr(referred->type, "::LoadBalancer") != NULL : strstr(arn, ":loadbalancer/") != NULL)
+        return (acl_target){ NULL, "alb" };
+    if (referred || strncmp(arn, "arn:", 4) == 0)
+        return (acl_target){ NULL, "" };
+    return (acl_target){ NULL, "apigw-rest alb" };
 }
 
-static void close_guarded_routes(li_template *t, const lii_node *guarded)
+/* Returns whether the template has a route behind the web ACL. */
+static int close_routes(li_template *t, acl_target target)
 {
-    for (const lii_call *c = t->calls; c && guarded->n > 0; c = c->next) {
-        lii_node *options = lii_tree_get(c->input, "Options");
-        const char *kind = lii_tree_text_or(lii_tree_get(c->input, "Kind"), "");
+    int has_route = 0;
 
-        if (strcmp(kind, "apigw-rest") == 0)
-            kind = lii_tree_format(&t->tree, "/%s", lii_tree_text(options, "apiId"));
-        if (lii_tree_get(guarded, kind) && !lii_tree_get(options, "unsupported"))
+    for (const lii_call *c = t->calls; c; c = c->next) {
+        lii_node *options = lii_tree_get(c->input, "Options");
+        const char *kind = lii_tree_text(c->input, "Kind");
+
+        if (!kind || !options || !lii_is_listed(target.kinds, kind))
+            continue;
+        if (target.api && !lii_tree_is(lii_tree_get(options, "apiId"), target.api))
+            continue;
+        has_route = 1;
+        if (!lii_tree_get(options, "unsupported"))
             lii_tree_put_text(&t->tree, options, "unsupported", LII_WEB_ACL_REFUSAL);
     }
+    return has_route;
+}
+
+static void check_web_acl(li_template *t, const lii_resource *r)
+{
+    int has_route = close_routes(t, find_acl_target(t, lii_tree_get(r->properties, "ResourceArn")));
+
+    if (!lii_api_warns_of_protection(t))
+        return;
+    lii_api_warn(t, NULL, lii_tree_get(r->at, "Type"),
+                 has_route ? "AWS WAF is not supported, so the routes behind it respond with 501. In tests and with "
+                             "--admin, requests that the web ACL would block are served"
+                           : "AWS WAF is not supported: requests that the web ACL would block are served");
 }
 
 void lii_apis_warn(li_template *t)
 {
-    lii_node *guarded = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     lii_node *closed = lii_tree_new(&t->tree, LII_MAP, NULL, NULL);
     const lii_resource *r;
 
@@ -133,7 +167,7 @@ void lii_apis_warn(li_template *t)
             check_state_machine(t, lii_tree_get(r->properties, "Events"));
         } else if (strncmp(r->type, "AWS::WAF", 8) == 0 && strstr(r->type, "::WebACLAssociation") &&
                    !lii_api_is_opened(t)) {
-            check_web_acl(t, r, guarded);
+            check_web_acl(t, r);
         } else if (strncmp(r->type, "AWS::ElasticLoadBalancingV2::Listener", 37) == 0 && !lii_api_is_opened(t)) {
             check_actions(t, resolved(t, lii_tree_get(r->properties, "DefaultActions")), closed);
             check_actions(t, resolved(t, lii_tree_get(r->properties, "Actions")), closed);
@@ -141,5 +175,4 @@ void lii_apis_warn(li_template *t)
     }
     t->where = NULL;
     close_target_groups(t, closed);
-    close_guarded_routes(t, guarded);
 }

@@ -32,7 +32,7 @@ LI_API li_status li_private_routes_open(li_engine *engine);
 /* A route of an API, or a target group of a load balancer. */
 typedef struct li_private_route {
     const char *api;       /* its ID, or the load balancer's name */
-    const char *prefix;    /* the path under which the Lambda API's listener serves it; "": none */
+    const char *prefix;    /* the path under which the Lambda API's listener serves it */
     const char *name;      /* such as "GET /orders" */
     const char *unchecked; /* why it responds with 501 although stand-ins would pass it; NULL: it does not */
     int is_websocket;

@@ -27,8 +27,8 @@ LOCAL_HOST = r"(?:127(?:\.\d{1,3}){3}|\[::1\]|(?:[\w.-]+\.)?localhost)(?::(?P<po
 OTHER_NAMES = os.environ.get("LAMBDAINVOKE_EMULATOR_NAMES", "").lower().split()  # for clients in other containers
 VIA_SERVER = "1.1 lambdainvoke"  # LI_AWS_RELAY_VIA
 REASON = (
-    "lambdainvoke dev lets other sites' web pages use only S3 in its emulator. Use localhost or 127.0.0.1 for both the "
-    "page and the emulator, or run your own emulator with --emulator URL."
+    "lambdainvoke dev lets other sites' web pages use only those buckets of its emulator whose CORS rules allow them. "
+    "Use localhost or 127.0.0.1 for both the page and the emulator, or run your own emulator with --emulator URL."
 )
 
 usual_app = ministack.app

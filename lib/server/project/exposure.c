@@ -39,7 +39,7 @@ static void print_addresses(void *user, const li_private_route *route)
     const api_port *own = api_ports_find(s->proj->http, route->api);
     size_t len = strlen(route->prefix);
 
-    if (len == 0 || lii_table_get(&s->prefixes.table, route->prefix, len))
+    if (lii_table_get(&s->prefixes.table, route->prefix, len))
         return;
     lii_intern_text(&s->prefixes, route->prefix, len); /* without memory, it may be printed twice */
     if (!printed_is_new(&exposure_items, "address", route->prefix))

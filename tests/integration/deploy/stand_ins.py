@@ -26,6 +26,7 @@ MADE_UP = [
     (f"{API}/secret/live/key", {"x-api-key": "local-api-key-for-secret"}, "GET /key of secret"),
     (f"{API}/own/live/reference", {"x-api-key": REFERENCE}, "GET /reference of own"),
     (f"{API}/walled/live/page", {}, "GET /page of walled"),
+    ("/_aws/elb/any/", {}, "of a load balancer"),
     (f"{API}/socket/live", {"x-api-key": "local-api-key-for-socket", **HANDSHAKE}, "$connect of socket"),
     (f"{API}/own/live/iam", {}, "GET /iam of own"),
 ]
@@ -56,6 +57,11 @@ def make_template():
         **keys("Secret", REFERENCE), **keys("Partner", "a-key-of-the-template", REFERENCE),
         Wall=resource("WAFv2::WebACLAssociation", WebACLArn="acl",
                       ResourceArn={"Fn::Sub": "arn:aws:apigateway:${AWS::Region}::/restapis/${Walled}/stages/live"}),
+        Balancer=resource("ElasticLoadBalancingV2::LoadBalancer"),
+        Group=resource("ElasticLoadBalancingV2::TargetGroup", TargetType="lambda", Targets=[{"Id": arn("Backend")}]),
+        Fence=resource("WAFv2::WebACLAssociation", WebACLArn="acl", ResourceArn={"Ref": "Balancer"}),
+        Graph=resource("AppSync::GraphQLApi", Name="graph"),
+        Hedge=resource("WAFv2::WebACLAssociation", WebACLArn="acl", ResourceArn=arn("Graph")),
         Http=resource("Serverless::HttpApi", StageName="live", Auth={"Authorizers": {"Jwt": jwt}}),
         Socket=resource("Serverless::WebSocketApi", StageName="live", RouteSelectionExpression="$request.body.action",
                         Routes={"$connect": {"FunctionArn": arn("Backend"), "ApiKeyRequired": True}}))
@@ -95,7 +101,7 @@ def expect_closed(server):
     listed = server.process.wait_for_log(r"(?s)These routes are closed.*?:\n(.*?)To serve them")[1]
     for path, headers, name in MADE_UP:
         assert get(server, path, headers) == 501, path
-        assert f"    {name}: " in listed, (name, listed)
+        assert f" {name}: " in listed, (name, listed)
     assert get(server, function_url(server), {"Authorization": "x"}) == 501
     assert "the function URL of Backend: " in listed
     assert len(listed.splitlines()) == len(MADE_UP) + 1, listed
@@ -108,6 +114,7 @@ def expect_closed(server):
     assert "a-key-of-the-template" not in log and "local-api-key" not in log, log
     for api in "rest", "http", "own":
         assert f"{server.url}{API}/{api}/live\n" in log, (api, log)
+    assert f"{server.url}/_aws/elb/NAME\n" in log, log
 
 
 def check_restart(folder):
@@ -122,6 +129,13 @@ def check_restart(folder):
         assert get(server, "/jwt", MADE_UP[0][1]) == 501
 
 
+def check_unknown_arn(folder):
+    document = make_template()
+    document["Resources"]["Wall"]["Properties"]["ResourceArn"] = {"Fn::ImportValue": "stage"}
+    with ProductionSite(folder).run(document) as server:
+        assert get(server, f"{API}/walled/live/page", {}) == 501
+
+
 def check_cluster(folder, db):
     site = ProductionSite(folder, db, options=["--allow-code"])
     with site.run(make_template(), "--admin") as developer:
@@ -134,6 +148,7 @@ def check_cluster(folder, db):
 def main():
     with temporary_folder() as folder:
         check_restart(folder)
+        check_unknown_arn(folder)
         with database("-c", "fsync=off") as db:
             check_cluster(folder, db)
 
