@@ -47,7 +47,7 @@ typedef struct li_private_feeder {
 /* Poll a source of events from now on. An engine must get at most one feeder. Errors: LI_E_NOMEM, and free is not called. */
 LI_API li_status li_private_engine_feed(li_engine *engine, const li_private_feeder *feeder);
 
-/* Tell the server's engine that code may come and go, also that of a published version. It then logs no warning for a
+/* Tell the server's engine that code may come and go. It then logs no warning for a
  * function that cannot run. Call it before the engine runs. */
 LI_API void li_private_engine_await_code(li_engine *engine);
 

@@ -1,4 +1,6 @@
 /* manage.c - single events looked at, listed, cancelled, sent again; a function's events paused, resumed, purged. */
+#include <stdio.h>
+
 #include "engine/base/calls.h"
 #include "engine/base/journal.h"
 #include "engine/event/event.h"
@@ -424,6 +426,20 @@ static li_status purge_lane(lii_lane *lane, uint64_t *n_purged)
     return status == LI_OK ? lii_lane_sweep(lane, left, purge_one, n_purged) : status;
 }
 
+/* Finds a function or an alias that a template has dropped, by its plain name. Returns 0 if there is none. */
+static int find_undeployed(li_engine *engine, li_slice name, li_slice qualifier, lii_target_ref *target)
+{
+    int is_found = 0;
+
+    snprintf(target->qualifier, sizeof target->qualifier, "%.*s", LII_TEXT(qualifier));
+    pthread_mutex_lock(&engine->lock);
+    target->function = lii_function_lookup_locked(engine, name.ptr, name.len);
+    for (const lii_lane *lane = target->function ? target->function->locked.lanes : NULL; lane; lane = lane->next)
+        is_found |= is_meant(target, lane) && lane->tombstone.is_undeployed;
+    pthread_mutex_unlock(&engine->lock);
+    return is_found;
+}
+
 li_status li_function_purge(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                             size_t qualifier_len, uint64_t *n_purged, li_error *err)
 {
@@ -435,6 +451,8 @@ li_status li_function_purge(li_engine *engine, const char *name, size_t name_len
     if (!engine)
         return lii_is_null(err, "engine");
     status = lii_function_find_current(engine, name, name_len, lii_slice(qualifier, qualifier_len), &target, err);
+    if (status == LI_E_NOT_FOUND && find_undeployed(engine, lii_slice(name, name_len), lii_slice(qualifier, qualifier_len), &target))
+        status = LI_OK;
     if (status == LI_OK)
         status = lii_lanes_open(engine, target.function->name, err);
     if (status != LI_OK)

@@ -23,7 +23,7 @@ const char *lii_stranded_cause_locked(const lii_lane *lane)
     int is_shared = (engine->queue_ops.caps & LI_QUEUE_SHARED) != 0;
 
     if (is_undeployed_locked(lane))
-        return "it was removed from the template; add it again";
+        return "it was removed from the template; add it again, or purge them";
     if (!engine->imitates_lambda || lane->function->locked.is_paused)
         return NULL;
     if (code && atomic_load(&lane->is_unrunnable))

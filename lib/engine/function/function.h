@@ -145,6 +145,7 @@ struct lii_version {
         lii_process_share processes;
         char checked[40];            /* the revision about which its executor was asked last (runnable.c) */
         int64_t is_runnable;         /* and what it said */
+        uint64_t checked_ns;         /* and when, in real time */
     } locked;
     lii_slot fast[LII_FAST];
 };

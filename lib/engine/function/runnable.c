@@ -1,10 +1,13 @@
 /* runnable.c - asks the executor of a function whether this process can run it. Engines that share a queue ask before
  * they take events or records, which another process may be able to run. So does every server. */
 #include "base/log.h"
+#include "base/os.h"
 #include "base/private.h"
 #include "engine/base/state.h"
 #include "engine/extend.h"
 #include "engine/function/function.h"
+
+enum { YES_MS = 20 };
 
 static lii_version *version_or_latest_locked(li_function *function, uint64_t number)
 {
@@ -13,8 +16,16 @@ static lii_version *version_or_latest_locked(li_function *function, uint64_t num
     return lii_version_number_locked(function, number);
 }
 
-/* A yes holds until the version changes. A no is logged once, and asked again each time. A server that waits for code
- * always asks about a published version, which does not change when its folder is deleted. */
+/* A yes holds until the version changes. In a server it holds only for a moment of real time, because a build or a checkout
+ * may delete the code at any time. */
+static int is_known_runnable_locked(const li_engine *engine, const lii_version *version, const char *revision)
+{
+    if (!version->locked.is_runnable || strcmp(version->locked.checked, revision) != 0)
+        return 0;
+    return !engine->imitates_lambda || lii_os_now_ns() - version->locked.checked_ns < YES_MS * LI_MS_NS;
+}
+
+/* A no is logged once, and asked again each time. */
 static int is_version_runnable_locked(li_function *function, uint64_t number)
 {
     li_engine *engine = function->engine;
@@ -23,14 +34,13 @@ static int is_version_runnable_locked(li_function *function, uint64_t number)
     li_function_info info = { .size = sizeof info };
     li_error why = LI_ERROR_INIT;
     li_slice attributes = LII_S("{}");
-    int may_lose_code = engine->awaits_code && number != 0;
     int can_run;
     int is_news = 0;
 
     if (!code || code->binding != LII_BIND_EXECUTOR || !code->handler.executor.can_run)
         return 1;
     lii_describe_locked(version, code, &info);
-    if (!may_lose_code && version->locked.is_runnable && strcmp(version->locked.checked, info.revision_id) == 0)
+    if (is_known_runnable_locked(engine, version, info.revision_id))
         return 1;
     lii_code_retain(code);
     pthread_mutex_unlock(&engine->lock);
@@ -43,6 +53,7 @@ static int is_version_runnable_locked(li_function *function, uint64_t number)
         is_news = !can_run && (version->locked.is_runnable || strcmp(version->locked.checked, info.revision_id) != 0);
         memcpy(version->locked.checked, info.revision_id, sizeof version->locked.checked);
         version->locked.is_runnable = can_run;
+        version->locked.checked_ns = lii_os_now_ns();
     }
     lii_code_release(engine, code);
     pthread_mutex_unlock(&engine->lock);
@@ -50,7 +61,7 @@ static int is_version_runnable_locked(li_function *function, uint64_t number)
     if (is_news && engine->awaits_code)
         lii_log(engine->logger, LI_LOG_DEBUG, "%s: its events wait: %s", function->name, why.text);
     else if (is_news && !(engine->queue_ops.caps & LI_QUEUE_SHARED))
-        lii_log(engine->logger, LI_LOG_WARN, "%s: its events and records wait, because the function cannot run: %s",
+        lii_log(engine->logger, LI_LOG_WARN, "%s: its events and records wait, because the function cannot run. %s",
                 function->name, why.text);
     else if (is_news)
         lii_log(engine->logger, LI_LOG_WARN,

@@ -230,8 +230,8 @@ int lii_apply_code(lii_apply *a, cJSON *entry, cJSON *input); /* function.c: a f
 /* local.c: a queue, topic, bus or stream */
 int lii_apply_source(lii_apply *a, cJSON *entry, const cJSON *input, int is_remote);
 int lii_apply_resource(lii_apply *a, cJSON *entry, const cJSON *input); /* resource.c: any other resource of Lambda */
-/* resource.c: whether a durable execution of the function has not ended. version may be NULL, for any. */
-int lii_apply_has_open_execution(li_engine *engine, const char *function, const char *version);
+/* resource.c: describes the work that could not continue if the function were deleted and created again, or NULL. */
+const char *lii_apply_find_bound_work(li_engine *engine, const char *function);
 /* local.c: lets a bucket be the destination in this input although S3 has no endpoint, and warns about it. */
 void lii_apply_destinations(lii_apply *a, const cJSON *input);
 /* local.c: whether the engine had a destination for this ARN, or for all ARNs of its service, when it was first

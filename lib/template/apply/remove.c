@@ -2,6 +2,8 @@
  * triggers. */
 #include "template/apply/apply.h"
 
+#define RETAINED "IsRetained" /* in the input of a mapping that stays only for its records */
+
 /* Messages may arrive at any time, so a queue is never deleted. */
 static void report_queue(lii_apply *a, const char *name)
 {
@@ -46,18 +48,18 @@ static int keep_for(lii_apply *a, const char *reason)
     return lii_apply_fail(a, LI_DETAIL_NONE, reason);
 }
 
-/* Deletes a function or an alias, so that its queued events wait. Deleting a function would stop its durable
- * executions. */
+/* Deletes a function or an alias, so that its queued events wait. */
 static int undeploy(lii_apply *a, const lii_apply_operation *op, const cJSON *input)
 {
     const char *name = lii_member_text(input, "FunctionName");
     li_engine *engine = a->stack->engine;
+    const char *work = strcmp(op->name, "CreateFunction") == 0 ? lii_apply_find_bound_work(engine, name) : NULL;
     li_error err = LI_ERROR_INIT;
     li_status status;
     int result;
 
-    if (strcmp(op->name, "CreateFunction") == 0 && lii_apply_has_open_execution(engine, name, NULL))
-        return keep_for(a, "it has durable executions that have not ended. DeleteFunction would stop them");
+    if (work)
+        return keep_for(a, work);
     status = li_private_function_mark_undeploying(engine, name, 1, &err);
     if (status != LI_OK)
         return judge_status(a, status, &err);
@@ -79,8 +81,8 @@ static void count_shard(void *user, const li_partition_progress *progress)
     b->n_finished += progress->lag == 0;
 }
 
-/* Whether a mapping would take unfinished records with it when its function leaves the template: a new mapping at LATEST
- * skips them. A mapping that has not read its stream yet may have some. */
+/* Whether a mapping would take unfinished records with it, because a new one at LATEST skips them. A mapping that has not
+ * read its stream yet may have some if it could not run. */
 static int strands_records(li_engine *engine, const char *uuid, const cJSON *input)
 {
     li_function_info info = { .size = sizeof info };
@@ -90,11 +92,26 @@ static int strands_records(li_engine *engine, const char *uuid, const cJSON *inp
         return 0;
     if (!strstr(lii_member_text(input, "EventSourceArn"), "stream/"))
         return 0;
-    if (li_function_describe(engine, lii_member_text(input, "FunctionName"), LI_Z, NULL, 0, &info, NULL) == LI_OK)
-        return 0;
     if (li_mapping_progress(engine, uuid, LI_Z, count_shard, &b, NULL) == LI_E_NOT_FOUND)
         return 0;
-    return b.n_shards == 0 || b.n_finished < b.n_shards;
+    if (b.n_shards > 0)
+        return b.n_finished < b.n_shards;
+    return lii_member(input, RETAINED) ||
+           li_function_describe(engine, lii_member_text(input, "FunctionName"), LI_Z, NULL, 0, &info, NULL) != LI_OK;
+}
+
+/* The mark makes the entry differ from a template that has the mapping again, so that its apply enables it. */
+static int retain_mapping(lii_apply *a, const cJSON *entry, const char *uuid)
+{
+    cJSON *input = cJSON_GetObjectItemCaseSensitive(entry, "Input");
+    li_error err = LI_ERROR_INIT;
+
+    if (input && !lii_doc_set(input, RETAINED, cJSON_CreateTrue()))
+        return lii_apply_no_memory(a);
+    if (judge_status(a, li_mapping_set_enabled(a->stack->engine, uuid, LI_Z, 0, &err), &err) != 0)
+        return -1;
+    return keep_for(a,
+                    "its stream has unfinished records, so it is only disabled. DeleteEventSourceMapping skips them");
 }
 
 /* A mapping that another entry has taken over stays. */
@@ -107,8 +124,7 @@ static int remove_mapping(lii_apply *a, const lii_apply_operation *op, const cJS
     if (!uuid[0] || lii_json_map_get(a->mappings, uuid))
         return 0;
     if (strands_records(a->stack->engine, uuid, input))
-        return keep_for(a,
-                        "its stream has records that wait for the function. DeleteEventSourceMapping would skip them");
+        return retain_mapping(a, entry, uuid);
     return request_removal(a, op, input, uuid);
 }
 

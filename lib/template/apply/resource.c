@@ -36,7 +36,7 @@ static void note_open_execution(void *user, const li_durable_info *info)
 }
 
 /* If the executions cannot be listed, there may be one. */
-int lii_apply_has_open_execution(li_engine *engine, const char *function, const char *version)
+static int has_open_execution(li_engine *engine, const char *function, const char *version)
 {
     li_function_info info = { .size = sizeof info };
     execution_search search = { version, 0 };
@@ -54,13 +54,42 @@ static void note_event(void *is_found, const li_event_info *info)
     *(int *)is_found = 1;
 }
 
+/* If the events cannot be listed, there may be one. */
+static int has_event(li_engine *engine, const char *function, const char *version)
+{
+    int is_found = 0;
+    li_status status = li_event_each(engine, function, LI_Z, version, LI_Z, 0, 1, note_event, &is_found, NULL);
+
+    return is_found || (status != LI_OK && status != LI_E_NOT_FOUND);
+}
+
 /* Deleting a version would fail its events, and stop its durable executions. */
 static int has_work(li_engine *engine, const char *function, const char *version)
 {
-    int has_event = 0;
+    return has_event(engine, function, version) || has_open_execution(engine, function, version);
+}
 
-    li_event_each(engine, function, LI_Z, version, LI_Z, 0, 1, note_event, &has_event, NULL);
-    return has_event || lii_apply_has_open_execution(engine, function, version);
+typedef struct version_search {
+    li_engine *engine;
+    int has_event;
+} version_search;
+
+static void look_for_event(void *user, const li_function_info *version)
+{
+    version_search *search = user;
+
+    if (!search->has_event)
+        search->has_event = has_event(search->engine, version->name, version->version);
+}
+
+const char *lii_apply_find_bound_work(li_engine *engine, const char *function)
+{
+    version_search search = { engine, 0 };
+
+    if (has_open_execution(engine, function, NULL))
+        return "it has durable executions that have not ended. DeleteFunction would stop them";
+    li_version_each(engine, function, LI_Z, LI_AFTER_LATEST, SIZE_MAX, look_for_event, &search, NULL);
+    return search.has_event ? "events wait for one of its versions. DeleteFunction would fail them" : NULL;
 }
 
 /* Two versions are kept: the newest, and the previous one, on which invocations may still be running. An older one

@@ -170,13 +170,20 @@ def code_is_missing_for_a_while(folder):
     with open(folder + "/src/index.py", "w") as file:
         file.write("h = print\n")
     with start(folder) as host:
-        for n, path in enumerate(("/src", "/src/index.py"), 1):
-            os.rename(folder + path, folder + "/away")
-            wait_until("a failing invocation", lambda: host.invoke("Work")[1].get("x-amz-function-error") or host.invoke("Work")[0] != 200)
-            assert host.invoke("Work", X_Amz_Invocation_Type="Event")[0] == 202
-            wait_until_degraded(host, "the events of Work wait: this server cannot run its code")
-            os.rename(folder + "/away", folder + path)
-            wait_for_total(host, "events_succeeded", n)
+        assert host.invoke("Work", X_Amz_Invocation_Type="Event")[0] == 202
+        wait_for_total(host, "events_succeeded", 1)
+        os.rename(folder + "/src", folder + "/away")
+        host.process.wait_for_log("reload failed")
+        assert host.invoke("Work", X_Amz_Invocation_Type="Event")[0] == 202
+        wait_until_degraded(host, "the events of Work wait: this server cannot run its code")
+        os.rename(folder + "/away", folder + "/src")
+        wait_for_total(host, "events_succeeded", 2)
+        os.rename(folder + "/src/index.py", folder + "/away")
+        wait_until("a failing invocation", lambda: host.invoke("Work")[1].get("x-amz-function-error"))
+        assert host.invoke("Work", X_Amz_Invocation_Type="Event")[0] == 202
+        wait_until_degraded(host, "the events of Work wait: this server cannot run its code")
+        os.rename(folder + "/away", folder + "/src/index.py")
+        wait_for_total(host, "events_succeeded", 3)
         assert total(host, "events_dropped") == 0
 
 
@@ -193,6 +200,37 @@ def stream_records_wait_for_a_removed_function(folder):
         save(host, folder, resources | {"Work": function(Events={"Click": source})}, has="Work")
         resume(host, "Work")
         host.process.wait_for_log("c2Vjb25k")
+        ask(host, "POST", "/_lambdainvoke/functions/Work/pause")
+        ask(host, "POST", "/_lambdainvoke/streams/clicks/records?key=a", "third")
+        write_template(folder, resources | {"Work": FUNCTION})
+        wait_until("a disabled mapping", lambda: '"State":"Disabled"' in ask(host, "GET", "/2015-03-31/event-source-mappings"))
+    with start(folder, "--data", folder + "/data") as host:
+        resume(host, "Work")
+        assert "dGhpcmQ=" not in host.read_log()
+        write_template(folder, resources | {"Work": function(Events={"Click": source})})
+        host.process.wait_for_log("dGhpcmQ=")
+
+
+def a_version_with_events_keeps_its_function(folder):
+    write_template(folder, {"Stays": FUNCTION, "Work": function(AutoPublishAlias="live")})
+    with start(folder) as host:
+        queue_events(host, "Work:1", 2)
+        write_template(folder, {"Stays": FUNCTION})
+        host.process.wait_for_log("Work was removed from the template, but cannot be deleted yet: events wait for one of its versions")
+        resume(host, "Work")
+        wait_for_total(host, "events_succeeded", 2)
+        save(host, folder, {"Renamed": FUNCTION}, has="Renamed", lacks="Work")
+
+
+def a_purge_ends_the_wait(folder):
+    write_template(folder, {"Stays": FUNCTION, "Work": FUNCTION})
+    with start(folder) as host:
+        queue_events(host, "Work", 3)
+        save(host, folder, {"Stays": FUNCTION}, has="Stays", lacks="Work")
+        wait_until_degraded(host, "or purge them")
+        assert host.call("POST", "/_lambdainvoke/functions/Work/purge?Qualifier=other")[0] == 404
+        assert ask(host, "POST", "/_lambdainvoke/functions/Work/purge") == '{"Purged":3}'
+        assert health(host)["status"] == "ok"
 
 
 if __name__ == "__main__":
@@ -201,7 +239,8 @@ if __name__ == "__main__":
         with tempfile.TemporaryDirectory() as top:
             case(top)
             case(top, "--data", top + "/data")
-    for case in started_with_another_template_or_none, code_is_missing_for_a_while, stream_records_wait_for_a_removed_function:
+    for case in (started_with_another_template_or_none, code_is_missing_for_a_while, stream_records_wait_for_a_removed_function,
+                 a_version_with_events_keeps_its_function, a_purge_ends_the_wait):
         with tempfile.TemporaryDirectory() as top:
             case(top)
     if not os.path.exists(os.path.join(BUILD, "liblambdainvoke-postgres.so")):
