@@ -19,11 +19,13 @@ function base_url_of(t, ports) {
 }
 
 // The trigger of a route whose protection is not supported says so even if --no-authorizers has opened it.
+// A route behind a web ACL is served with --admin, which the console needs too.
 function route_status(t, name) {
   const refusal = t.Options.unsupported,
-    is_opened = state.problems.OpeningAdvice && refusal?.endsWith(state.problems.OpeningAdvice);
+    is_opened = state.problems.OpeningAdvice && refusal?.endsWith(state.problems.OpeningAdvice),
+    has_stand_in = refusal?.endsWith("by a server with --admin.");
   if (t.State === "DISABLED") return el("span", { className: "warn" }, "disabled");
-  if (refusal && !is_opened) return el("small", { className: "bad", title: refusal }, "responds with 501");
+  if (refusal && !is_opened && !has_stand_in) return el("small", { className: "bad", title: refusal }, "responds with 501");
   return stopped_mark(name?.split(":")[0]) || small(plural(t.Deliveries, "request"));
 }
 
