@@ -248,7 +248,7 @@ def check_an_operator_s_changes():
                 server.ask("GET", "/2017-03-31/tags/" + quote(mapping["EventSourceMappingArn"]))["Tags"]["team"])
 
     with temporary_folder() as folder:
-        site = Site(folder, "data", options=[*NO_CODE, "--strict"])
+        site = Site(folder, "data", options=[*NO_CODE, "--strict", "--allow-code"])
         with site.run(write(5, "shop")) as server:
             uuid = server.ask("GET", MAPPINGS)["EventSourceMappings"][0]["UUID"]
             server.ask("PUT", "/2017-10-31/functions/Reader/concurrency", {"ReservedConcurrentExecutions": 0})
