@@ -17,7 +17,7 @@ enum { NEIGHBORS_MAX = 200 };   /* in one folder; the links would otherwise grow
 typedef struct copy_entry {
     const char *from;
     const struct stat *info;
-    int is_cache; /* see tree_copy.cache_mark */
+    int is_cache; /* it is copied, but is no change */
     char to[2 * PATH_MAX], previous[2 * PATH_MAX];
 } copy_entry;
 
@@ -98,7 +98,8 @@ static int copy_file(tree_copy *c, const copy_entry *e)
 
 static int add_link(tree_copy *c, const char *target, const copy_entry *e)
 {
-    c->names_hash += lii_hash(target, strlen(target));
+    if (!e->is_cache)
+        c->names_hash += lii_hash(target, strlen(target));
     return !c->to || symlink(target, e->to) == 0 ? 0 : errno;
 }
 
@@ -139,6 +140,22 @@ static int stays_in_place(const tree_copy *c, const walk *w)
     return lii_path_exists("%s/pyvenv.cfg", w->path) || lii_path_exists("%s/CACHEDIR.TAG", w->path);
 }
 
+/* A save of such a file reloads nothing, so it must not make a start deploy either. Installed packages do. */
+static int is_no_code(const walk *w)
+{
+    char name[NAME_MAX + 1];
+
+    for (const char *at = w->below; *at; at += strspn(at, "/")) {
+        size_t len = strcspn(at, "/");
+
+        snprintf(name, sizeof name, "%.*s", (int)len, at);
+        if (file_is_ignored(name) && strcmp(name, "node_modules") != 0)
+            return 1;
+        at += len;
+    }
+    return S_ISREG(w->info.st_mode) && file_is_log(w->name, &w->info);
+}
+
 static int copy_current(tree_copy *c, walk *w)
 {
     copy_entry e;
@@ -149,7 +166,7 @@ static int copy_current(tree_copy *c, walk *w)
         return EFBIG;
     e.from = w->path;
     e.info = &w->info;
-    e.is_cache = c->cache_mark && strstr(w->below, c->cache_mark);
+    e.is_cache = (c->cache_mark && strstr(w->below, c->cache_mark)) || (c->is_snapshot && is_no_code(w));
     if (!e.is_cache)
         c->names_hash = c->names_hash * 31 + lii_hash(w->below, strlen(w->below));
     snprintf(e.to, sizeof e.to, "%s/%s", c->to ? c->to : "", w->below);

@@ -4,6 +4,7 @@
 
 #include <stdint.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 
 static inline uint64_t file_time_ns(const struct timespec *time)
@@ -25,5 +26,9 @@ static inline int file_is_in_folder(const char *path, const char *folder)
 {
     return folder && strncmp(path, folder, strlen(folder)) == 0 && strchr("/", path[strlen(folder)]);
 }
+
+/* A change of these files is no change of code: those with the name of a tool's or an editor's file or folder, and logs. */
+int file_is_ignored(const char *name);
+int file_is_log(const char *path, const struct stat *info);
 
 #endif

@@ -104,7 +104,6 @@ void watch_set_building(watch *w, int build_wait);
  * the folders themselves have changed. */
 void watch_want(watch *w, watch_purpose purpose, const char *key, const char *path);
 void watch_renew(watch *w);
-int watch_is_ignored(const char *name); /* a change of a file or folder with this name is not a change of code */
 
 /* ---- build_job.c: one run of a build tool */
 

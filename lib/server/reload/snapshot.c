@@ -43,26 +43,11 @@ snapshot *snapshot_new(void (*changed)(void *user, const char *path), void *user
     return s;
 }
 
-static int is_open_as(int fd, const struct stat *info)
-{
-    struct stat opened;
-
-    return fstat(fd, &opened) == 0 && opened.st_dev == info->st_dev && opened.st_ino == info->st_ino;
-}
-
-/* A reload prints a line, which must not cause the next reload. The name covers a log that tee writes. */
-static int is_log(const char *path, const struct stat *info)
-{
-    const char *dot = strrchr(path, '.');
-
-    return (dot && strcmp(dot, ".log") == 0) || is_open_as(STDOUT_FILENO, info) || is_open_as(STDERR_FILENO, info);
-}
-
 /* A folder's own time says only that its entries have changed, which may be ignored ones. The status of a log is
  * constant too. */
 static file_status to_status(const char *path, const struct stat *info)
 {
-    if (S_ISDIR(info->st_mode) || is_log(path, info))
+    if (S_ISDIR(info->st_mode) || file_is_log(path, info))
         return (file_status){ info->st_mode & S_IFMT, 0, 0 };
     return (file_status){ info->st_mode & S_IFMT, (uint64_t)info->st_size, file_time_ns(&info->st_mtim) };
 }
@@ -134,7 +119,7 @@ void snapshot_add_folder(snapshot *s, const char *path)
     if (folder)
         folder->scan = s->scan;
     while (walk_next(&w))
-        if (!watch_is_ignored(w.name))
+        if (!file_is_ignored(w.name))
             compare(s, w.path, w.is_link || w.error ? NULL : &w.info, was_listed);
     walk_close(&w);
 }

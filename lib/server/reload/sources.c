@@ -89,7 +89,7 @@ int sources_is_dotenv(const char *path)
 {
     const char *name = name_of(path);
 
-    return strcmp(name, ".env") == 0 || (fnmatch(".env.*", name, 0) == 0 && !watch_is_ignored(name));
+    return strcmp(name, ".env") == 0 || (fnmatch(".env.*", name, 0) == 0 && !file_is_ignored(name));
 }
 
 int sources_is_ignored(const char *path)
@@ -98,7 +98,7 @@ int sources_is_ignored(const char *path)
 
     if (name[0] == '.')
         return strcmp(name, ".chalice") != 0 && !sources_is_dotenv(path);
-    if (watch_is_ignored(name) || is_listed(" cdk.out nohup.out dependency-reduced-pom.xml ", name))
+    if (file_is_ignored(name) || is_listed(" cdk.out nohup.out dependency-reduced-pom.xml ", name))
         return 1;
     return strcmp(extension_of(path), ".log") == 0 || is_output_of_typescript(path) || sources_is_output_folder(path);
 }
@@ -140,7 +140,7 @@ static void each_file(const char *folder, int is_output, file_visitor *visit, vo
 
     walk_open(&w, folder);
     while (n_entries++ < ENTRIES_MAX && walk_next(&w)) {
-        if (w.is_link || watch_is_ignored(w.name) || (!is_output && sources_is_ignored(w.path)))
+        if (w.is_link || file_is_ignored(w.name) || (!is_output && sources_is_ignored(w.path)))
             continue;
         if (S_ISDIR(w.info.st_mode))
             walk_enter(&w);

@@ -160,7 +160,7 @@ static void note_place(watch *w, const file_event *event, const char *path)
 
     for (size_t i = 0; p && i < p->n; i++)
         note_interest(w, p->interests[i].subject, event, path, strlen(path));
-    if (watch_is_ignored(strrchr(path, '/') + 1))
+    if (file_is_ignored(strrchr(path, '/') + 1))
         return;
     for (size_t len = strlen(path); len-- > 1;) {
         p = path[len] == '/' ? lii_table_get(&w->places, path, len) : NULL;

@@ -120,18 +120,6 @@ static subject *find_or_add_subject(watch *w, watch_purpose purpose, const char 
     return s;
 }
 
-/* Files of tools and editors, and installed packages, which are many. */
-int watch_is_ignored(const char *name)
-{
-    size_t len = strlen(name);
-
-    if (lii_is_listed(". .. node_modules __pycache__ .git .aws-sam .venv venv .idea .vscode .DS_Store 4913", name))
-        return 1;
-    if (len == 0 || name[len - 1] == '~' || strncmp(name, ".#", 2) == 0)
-        return 1;
-    return len > 4 && (strcmp(name + len - 4, ".swp") == 0 || strcmp(name + len - 4, ".pyc") == 0);
-}
-
 /* Watch the way to an absolute path, through its links, and put the real path into `real`. Returns 0 if it does not
  * exist. */
 static int watch_way(watch *w, subject *s, const char *path, char real[PATH_MAX], int n_links)
@@ -196,7 +184,7 @@ static void watch_content(watch *w, const char *folder, watch_extent extent, int
 
         if (!entries.is_link && !S_ISDIR(entries.info.st_mode))
             continue;
-        if (watch_is_ignored(entries.name) || (extent == EXTENT_SOURCES && sources_is_ignored(path)))
+        if (file_is_ignored(entries.name) || (extent == EXTENT_SOURCES && sources_is_ignored(path)))
             continue;
         if (entries.is_link)
             watch_tree(w, find_or_add_subject(w, WATCH_LINK, path), path, extent, n_links + 1);

@@ -132,7 +132,7 @@ static uint64_t read_number(const cJSON *object, const char *name)
 static void prepare_copy(runtimes *all, const snapshot_source *source, const origin *o, tree_copy *copy)
 {
     *copy = (tree_copy){ .from = source->path, .left_out = all->versions.folder, .is_snapshot = 1 };
-    copy->cache_mark = source->bundle ? "js.map" : "__pycache__";
+    copy->cache_mark = source->bundle ? "js.map" : NULL;
     own_files_add_secrets(&copy->secrets, &all->context->options);
     if (!o->latest)
         return;

@@ -72,7 +72,8 @@ def test_restarts() -> None:
     assert len(copies) == 2 and os.path.samefile(*copies), copies
     assert os.stat(p.path("src/data/large.txt")).st_nlink == 1
     p.change("src/app.py", "two", "two")
-    p.save("src/__pycache__/app.pyc", "")
+    for no_code in "__pycache__/app.pyc", ".app.py.swp", "app.py~", "server.log", ".idea/workspace.xml":
+        p.save("src/" + no_code, "new")
     with p:
         assert (find_live(p), result(p, "F:first"), result(p, "F:live")) == ("2", "one a x", "two a x")
     for name, old, new, expected in ("src/app.py", "two", "six", "six a x"), ("layer/python/layered.py", "x", "y", "six a y"):
