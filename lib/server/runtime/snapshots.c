@@ -202,20 +202,26 @@ static int fill_snapshot(runtimes *all, const snapshot_source *source, const ori
     return store_write(all, o->file, snapshot);
 }
 
-/* The sweep removes a snapshot that is incomplete. */
+/* Returns NULL with errno. An incomplete snapshot is removed at once, because it may have filled the database's disk. */
 static cJSON *make_snapshot(runtimes *all, const snapshot_source *source, const origin *o)
 {
-    cJSON *snapshot = cJSON_CreateObject();
     char folder[PATH_TEXT + 20];
+    cJSON *snapshot;
+    int error;
 
     snprintf(folder, sizeof folder, "%s/copy-XXXXXX", all->versions.folder);
-    if (create_store(all->versions.folder) != 0 || !mkdtemp(folder) ||
-        fill_snapshot(all, source, o, folder, snapshot) != 0) {
-        cJSON_Delete(snapshot);
+    if (create_store(all->versions.folder) != 0 || !mkdtemp(folder))
         return NULL;
+    snapshot = cJSON_CreateObject();
+    if (fill_snapshot(all, source, o, folder, snapshot) == 0) {
+        note_checked(all, o);
+        return snapshot;
     }
-    note_checked(all, o);
-    return snapshot;
+    error = errno;
+    cJSON_Delete(snapshot);
+    scratch_remove(folder);
+    errno = error;
+    return NULL;
 }
 
 cJSON *snapshot_take(runtimes *all, const snapshot_source *source)
