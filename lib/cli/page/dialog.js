@@ -61,7 +61,7 @@ function payloadSection(job) {
 
 // `others` are further jobs that a search has found. A job that leaves the queue stays in the dialog, without its buttons.
 function openJob(id, others = []) {
-  let shown, payload;
+  let shown, payload, payloadText;
   async function read() {
     let isGone = false;
     try {
@@ -72,7 +72,9 @@ function openJob(id, others = []) {
     }
     const { job, now_ms } = shown;
     const other = (each) => line(jobLink(each), `${each.state}, queued at ${instant(each.accepted_ms)} UTC`);
-    payload ??= payloadSection(job);
+    // A send that replaces the job gives it another payload.
+    if (payloadText !== memberText(job, "payload")) payload = payloadSection(job);
+    payloadText = memberText(job, "payload");
     return [
       dialogTitle(job.id),
       jobFacts(isGone ? { ...job, accepted_ms: 0, due_ms: 0, failed_ms: 0 } : job, isGone ? "no longer in the queue" : job.state, now_ms),
