@@ -34,6 +34,7 @@ async function deleted_view(name) {
   const content = ({ triggers, deleted }) => [
     el("p", { id: "missing", className: "warn" }, `The server has no function named “${name}”.`),
     deleted?.n_waiting > 0 && quiet(`Pending events: ${deleted.n_waiting}. They fail unless a function of this name is created in time.`),
+    deleted?.n_waiting > 0 && careful("Purge pending events", action("POST", `${own}functions/${enc(name)}/purge`), `Discard ${plural(deleted.n_waiting, "pending event")} of ${name}?`),
     triggers.length > 0 && [h2("Triggers that still point to it"), rows("triggers", triggers.map((t) => trigger_row(t)))],
   ];
   return Promise.all([polled_section("Deleted function", load, content), is_valid && failed_section(name)]);

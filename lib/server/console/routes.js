@@ -23,7 +23,7 @@ function base_url_of(t, ports) {
 function route_status(t, name) {
   const refusal = t.Options.unsupported,
     is_opened = state.problems.OpeningAdvice && refusal?.endsWith(state.problems.OpeningAdvice),
-    has_stand_in = refusal?.endsWith("by a server with --admin.");
+    has_stand_in = state.problems.StandInAdvice && refusal?.endsWith(state.problems.StandInAdvice);
   if (t.State === "DISABLED") return el("span", { className: "warn" }, "disabled");
   if (refusal && !is_opened && !has_stand_in) return el("small", { className: "bad", title: refusal }, "responds with 501");
   return stopped_mark(name?.split(":")[0]) || small(plural(t.Deliveries, "request"));

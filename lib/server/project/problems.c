@@ -85,6 +85,7 @@ void problems_begin(project *proj)
     all->document = cJSON_CreateObject();
     lii_doc_add_array(all->document, "Problems");
     lii_doc_add_object(all->document, "Stopped");
+    lii_doc_add_string(all->document, "StandInAdvice", LII_STAND_IN_ADVICE);
     if (proj->context->options.no_authorizers) /* it marks the refusals of routes that are served after all */
         lii_doc_add_string(all->document, "OpeningAdvice", LII_OPENING_ADVICE);
 }

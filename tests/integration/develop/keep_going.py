@@ -89,7 +89,7 @@ def check_events_wait():
         with zipfile.ZipFile(p.path("new.zip"), "w") as layer:
             layer.writestr("python/shared.py", "")
         os.rename(p.path("new.zip"), p.path("layer.zip"))
-        wait_until("the code", lambda: admin(p, "problems") == {"Problems": [], "Stopped": {}}, server=p.process)
+        wait_until("the code", lambda: [admin(p, "problems")[name] for name in ("Problems", "Stopped")] == [[], {}], server=p.process)
         wait_until("the four events", lambda: advance() == (7, 5), server=p.process)
         admin(p, "reset", {})
         assert b"200" in p.host.invoke("Layered")[2]
