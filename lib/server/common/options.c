@@ -515,7 +515,7 @@ static int check(const server_options *o)
 
 int options_read(server_options *o, int argc, char **argv)
 {
-    struct option table[57 + N_NUMBERS] = {
+    struct option table[80 + N_NUMBERS] = {
         { "listen", required_argument, NULL, LISTEN },
         { "port", required_argument, NULL, PORT },
         { "port-file", required_argument, NULL, PORT_FILE },
