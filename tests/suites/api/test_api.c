@@ -699,7 +699,7 @@ START_TEST(test_functions_are_listed_in_order_of_name_with_their_counts)
     ask("POST", INVOKE("echo"), "{}");
     ask("GET", "/_lambdainvoke/functions?after=ech", NULL);
     ck_assert_int_eq(got.status, 200);
-    check_contains(got.body, "{\"Functions\":[{\"FunctionName\":\"echo\",\"Description\":\"\",\"IsPaused\":false,\"Invocations\":1,\"Errors\":0,");
+    check_contains(got.body, "{\"Functions\":[{\"FunctionName\":\"echo\",\"Description\":\"\",\"IsPaused\":false,\"IsFromTemplate\":false,\"Invocations\":1,\"Errors\":0,");
     ask("GET", "/_lambdainvoke/functions?after=zz", NULL);
     check_contains(got.body, "{\"Functions\":[],\"Partition\":\"aws\",\"Region\":\"us-east-1\",");
 }
