@@ -60,6 +60,8 @@ static const char *compare_with_template(runtimes *all, const process_spec *of, 
         change = li_private_seal_find_change(deployed, of->attributes);
     }
     pthread_mutex_unlock(&all->process_lock);
+    if (!has_code && !all->context->options.template && member_text(of->attributes, "TemplateCodeSha256")[0])
+        return "A template has deployed this function: start lambdainvoked with that --template";
     if (!has_code)
         return "Running uploaded code is disabled: start lambdainvoked with --allow-code";
     if (!change)

@@ -285,8 +285,8 @@ int lii_drift_keep(lii_apply *a, const cJSON *entry, const cJSON *input, int has
         return 0;
     if (a->is_healing || has_new_code || !lii_apply_has_input(a, entry, input)) {
         lii_apply_report(a, LII_DIAGNOSTIC_WARNING,
-                         "%s%s%s was not as it was last deployed, and is replaced by the template's", name_kind(entry),
-                         space, id);
+                         "%s%s%s has changed since its last deployment, and is replaced by the template's",
+                         name_kind(entry), space, id);
         return 0;
     }
     lii_apply_report(a, LII_DIAGNOSTIC_WARNING,

@@ -264,7 +264,7 @@ def check_an_operator_s_changes():
                     entry.pop("Checksum", None)
         with site.run(write(6, "shop")) as server:
             assert read(server) == (6, "on-call", "Disabled", "shop")
-            assert "Reader: the reserved concurrency was not as it was last deployed, and is replaced" in server.read_log()
+            assert "Reader: the reserved concurrency has changed since its last deployment, and is replaced" in server.read_log()
             site.reload(server, write(6, "sales"))
             assert read(server) == (6, "sales", "Enabled", "sales")
 
