@@ -54,6 +54,10 @@ LI_API li_status li_private_stream_deploy(struct li_api *api, const char *name, 
  * versions, aliases and reserved concurrency. If it has these settings already, nothing happens. */
 LI_API li_status li_private_function_replace(li_engine *engine, const li_function_spec *spec, li_error *err);
 
+/* Mark the engine while a template is applied. The events of a function or an alias that it creates again wait for the end,
+ * because its concurrency and its retries are set later. */
+LI_API void li_private_engine_mark_deploying(li_engine *engine, int32_t is_deploying);
+
 /* Mark a function while a template deletes it, or one of its aliases. The queued events then wait for it to be created
  * again, until their maximum age, and use no retry. Errors: those of a shared queue. */
 LI_API li_status li_private_function_mark_undeploying(li_engine *engine, const char *name, int32_t is_undeploying,

@@ -94,6 +94,7 @@ struct li_engine {
     int32_t keeps_records;       /* defaults.c sets these three before the first function is added */
     int32_t keeps_work;
     int32_t has_job_defaults;
+    atomic_int is_deploying;     /* li_private_engine_mark_deploying */
     int32_t awaits_code;         /* li_private_engine_await_code */
     li_zones *zones;             /* may be NULL */
     li_queue_ops queue_ops;

@@ -82,6 +82,19 @@ li_status li_private_function_mark_undeploying(li_engine *engine, const char *na
     return LI_OK;
 }
 
+void li_private_engine_mark_deploying(li_engine *engine, int32_t is_deploying)
+{
+    pthread_mutex_lock(&engine->lock);
+    atomic_store(&engine->is_deploying, is_deploying);
+    for (size_t i = 0; i < engine->locked.lanes.n && !is_deploying; i++) {
+        lii_lane *lane = engine->locked.lanes.by_number[i];
+
+        if (lane && lane->tombstone.is_undeployed)
+            lii_lane_arm_locked(lane, lii_now_ns(engine));
+    }
+    pthread_mutex_unlock(&engine->lock);
+}
+
 static void count_locked(lii_lane *lane)
 {
     li_engine *engine = lane->engine;

@@ -188,7 +188,7 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
         return LII_LANE_WAITS;
     if (!code)
         return LII_LANE_GONE;
-    if (function->locked.is_paused)
+    if (function->locked.is_paused || (lane->tombstone.is_undeployed && atomic_load(&lane->engine->is_deploying)))
         return LII_LANE_WAITS;
     if (function->locked.reserved == 0)
         return lane->engine->keeps_work ? LII_LANE_WAITS : LII_LANE_ZERO;

@@ -641,8 +641,10 @@ li_status lii_apply_templates(li_stack *stack, const li_template *const *templat
         resume(&a);
     else
         start(&a);
+    li_private_engine_mark_deploying(stack->engine, 1);
     if (!a.is_out_of_memory)
         apply_all(&a);
+    li_private_engine_mark_deploying(stack->engine, 0);
     if (a.is_waiting && pause_apply(&a))
         return LI_E_WOULD_BLOCK;
     end(&a);

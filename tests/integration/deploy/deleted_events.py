@@ -222,6 +222,30 @@ def a_version_with_events_keeps_its_function(folder):
         save(host, folder, {"Renamed": FUNCTION}, has="Renamed", lacks="Work")
 
 
+def a_restored_function_keeps_its_limit(folder):
+    code = f"import os, time\ndef h(e, c):\n    os.mkdir({folder + '/busy'!r})\n    time.sleep(0.1)\n    os.rmdir({folder + '/busy'!r})"
+    work = function(InlineCode=code, ReservedConcurrentExecutions=1, EventInvokeConfig={"MaximumRetryAttempts": 0})
+    others = {f"Other{n}": FUNCTION for n in range(10)}
+    write_template(folder, {"Stays": FUNCTION, "Work": work})
+    with start(folder, "--set", "async.throttle_wake=2") as host:
+        queue_events(host, "Work", 4)
+        save(host, folder, {"Stays": FUNCTION}, has="Stays", lacks="Work")
+        write_template(folder, {"Work": work, **others})
+        wait_for_total(host, "events_succeeded", 4)
+        assert "FileExistsError" not in host.read_log()
+
+
+def another_server_lets_them_wait_too(folder, queue):
+    write_template(folder, {"Stays": FUNCTION, "Work": NO_RETRY})
+    with start(folder, *queue) as first, serve(*queue, "--allow-code", clock="real", handlers=False) as second:
+        for host in first, second:
+            queue_events(host, "Work", 3)
+        save(first, folder, {"Stays": FUNCTION}, has="Stays", lacks="Work")
+        wait_until_degraded(second, "the events of Work wait: it was removed from the template")
+        write_template(folder, {"Work": NO_RETRY})
+        wait_until("all events", lambda: total(first, "events_succeeded") + total(second, "events_succeeded") == 6)
+
+
 def a_purge_ends_the_wait(folder):
     write_template(folder, {"Stays": FUNCTION, "Work": FUNCTION})
     with start(folder) as host:
@@ -240,11 +264,12 @@ if __name__ == "__main__":
             case(top)
             case(top, "--data", top + "/data")
     for case in (started_with_another_template_or_none, code_is_missing_for_a_while, stream_records_wait_for_a_removed_function,
-                 a_version_with_events_keeps_its_function, a_purge_ends_the_wait):
+                 a_version_with_events_keeps_its_function, a_restored_function_keeps_its_limit, a_purge_ends_the_wait):
         with tempfile.TemporaryDirectory() as top:
             case(top)
     if not os.path.exists(os.path.join(BUILD, "liblambdainvoke-postgres.so")):
         skip("the rest has passed, but liblambdainvoke-postgres is not built (libpq is missing)")
     with database("-c", "fsync=off") as postgres, tempfile.TemporaryDirectory() as top:
         removed_by_hot_reload_and_added_again(top, "--queue", postgres.uri("?ttl=20000"))
+        another_server_lets_them_wait_too(top, ["--queue", postgres.uri("?schema=two&ttl=20000")])
     print("events wait for a function that a template has dropped, or that cannot run")
