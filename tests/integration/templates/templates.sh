@@ -21,4 +21,5 @@ grep ': error: ' "$0.errors" | grep -v "$reason" >&2 && exit 2
 grep -q "$reason" "$0.errors"
 END
 chmod +x "$tmp/lambdainvoked"
-python3 "$judge" "$tmp/lambdainvoked"
+# They also have the Default of a NoEcho parameter, which a dry run masks. no_echo.py checks the masks.
+_LAMBDAINVOKE_UNMASKED=1 python3 "$judge" "$tmp/lambdainvoked"
