@@ -25,6 +25,7 @@ struct lii_lane {                    /* engine.lock */
     atomic_ullong typical_ns;        /* of a handler's run, for the size of a batch; relaxed: a hint */
     atomic_int has_progress;         /* an event has started or expired since stalls.c has looked */
     atomic_int is_unrunnable;        /* at its last turn, the executor could not run the function in this process */
+    int is_undeploying;              /* another server's template has dropped its alias, whose removal follows */
     atomic_ullong first_born_ms;     /* stranded.c: when the age of its first event began; UINT64_MAX: not known */
     lii_stall stall;                 /* stalls.c */
     uint64_t n_suspects;             /* suspects.c: its leased events that wait for their turn */

@@ -278,11 +278,16 @@ li_status lii_alias_follow(void *engine, const li_store_change *change)
 /* If the function, version or alias still exists here, its removal follows, and creates the tombstones. */
 static void set_tombstone_locked(const row_change *c)
 {
-    lii_lane *lane = lii_code_locked(c->function, c->row.qualifier) ? NULL : c->function->locked.lanes;
+    int exists = lii_code_locked(c->function, c->row.qualifier) != NULL;
 
-    for (; lane; lane = lane->next)
-        if (strcmp(lii_qualifier_or_latest(lane->qualifier), c->row.qualifier) == 0)
+    for (lii_lane *lane = c->function->locked.lanes; lane; lane = lane->next) {
+        if (strcmp(lii_qualifier_or_latest(lane->qualifier), c->row.qualifier) != 0)
+            continue;
+        if (exists)
+            lane->is_undeploying = lii_row_integer(&c->row, "undeployed", 0) != 0;
+        else
             lii_row_config(&c->row, &lane->tombstone);
+    }
 }
 
 static li_status change_config_locked(row_change *c)

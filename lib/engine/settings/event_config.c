@@ -43,7 +43,7 @@ int lii_tombstone_locked(li_function *function, const char *qualifier, lii_event
     set_nothing(out);
     if (config)
         *out = *config;
-    out->is_undeployed = function->is_undeploying;
+    out->is_undeployed = function->is_undeploying || lane->is_undeploying;
     out->is_tombstone = config || code->dead_letter[0] || out->is_undeployed;  /* else there is nothing to remember */
     snprintf(out->qualifier, sizeof out->qualifier, "%s", stored);
     memcpy(out->dead_letter, code->dead_letter, sizeof out->dead_letter);
@@ -68,8 +68,10 @@ void lii_event_config_entomb_locked(li_function *function, const char *qualifier
     lii_lane *lane;
 
     for (lane = function->locked.lanes; lane; lane = lane->next)
-        if (strcmp(lane->qualifier, qualifier) == 0)
+        if (strcmp(lane->qualifier, qualifier) == 0) {
             lii_tombstone_locked(function, qualifier, &lane->tombstone);
+            lane->is_undeploying = 0;
+        }
     lii_free(&function->engine->allocator, lii_event_config_unlink_locked(function, qualifier));
 }
 

@@ -236,13 +236,19 @@ def a_restored_function_keeps_its_limit(folder):
 
 
 def another_server_lets_them_wait_too(folder, queue):
-    write_template(folder, {"Stays": FUNCTION, "Work": NO_RETRY})
+    resources = {"Stays": FUNCTION, "Work": NO_RETRY, "Live": alias("live")}
+    write_template(folder, resources)
     with start(folder, *queue) as first, serve(*queue, "--allow-code", clock="real", handlers=False) as second:
+        queue_events(second, "Work:live", 2)
+        save(first, folder, {"Stays": FUNCTION, "Work": NO_RETRY}, has="Work", lacks="Work:live")
+        wait_until_degraded(second, "the events of Work:live wait: it was removed from the template")
+        save(first, folder, resources, has="Work:live")
+        wait_until("the alias on the second server", lambda: health(second)["status"] == "ok")
         for host in first, second:
-            queue_events(host, "Work", 3)
+            queue_events(host, "Work", 2)
         save(first, folder, {"Stays": FUNCTION}, has="Stays", lacks="Work")
-        wait_until_degraded(second, "the events of Work wait: it was removed from the template")
-        write_template(folder, {"Work": NO_RETRY})
+        wait_until_degraded(second, "wait: it was removed from the template")
+        write_template(folder, resources)
         wait_until("all events", lambda: total(first, "events_succeeded") + total(second, "events_succeeded") == 6)
 
 
