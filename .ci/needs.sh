@@ -198,7 +198,8 @@ typescript@7.1.2 @types/node@26.6.12 $kinesis_server
 @aws/durable-execution-sdk-js@2.6.0 vitest@3.2.7 jest@30.5.2 esbuild@0.28.2 @middy/core@6.4.5 @types/aws-lambda@8.10.165 aws-sdk-client-mock@4.1.0
 @aws-sdk/client-dynamodb@3.1189.0 @aws-sdk/client-eventbridge@3.1178.0 @aws-sdk/client-kinesis@3.1186.0 @aws-sdk/client-s3@3.1194.0
 @middy/util@6.4.5 @aws-sdk/client-secrets-manager@3.1189.0 @aws-lambda-powertools/parameters@2.35.0 @aws-lambda-powertools/metrics@2.35.0 dynalite@4.0.0 nock@14.0.9
-@aws-sdk/lib-dynamodb@3.1186.0 @aws-lambda-powertools/idempotency@2.35.0 @aws-sdk/s3-request-presigner@3.1184.0 @aws-sdk/s3-presigned-post@3.1184.0"
+@aws-sdk/lib-dynamodb@3.1186.0 @aws-lambda-powertools/idempotency@2.35.0 @aws-sdk/s3-request-presigner@3.1184.0 @aws-sdk/s3-presigned-post@3.1184.0
+@aws-sdk/util-dynamodb@3.996.10"
 node_libraries='@aws-lambda-powertools/logger@2.35.0 @opentelemetry/api@1.9.1 @opentelemetry/sdk-trace-node@2.12.2 ajv@8.21.0 axios@1.23.0 dayjs@1.11.23
 dotenv@18.0.10 drizzle-orm@0.45.4 express@5.3.0 graphql@16.15.0 ioredis@6.2.0 joi@18.3.2 jsonwebtoken@9.0.3 knex@3.3.0 lodash@4.18.1
 mongoose@9.13.7 msw@2.15.0 mysql2@3.27.0 pg@8.23.1 pino@10.4.0 prom-client@15.1.3 sequelize@6.37.8 serverless-http@4.0.0
