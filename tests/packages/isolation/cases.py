@@ -105,7 +105,7 @@ def run(case: Case, language: str, world: World, home: Path) -> str:
 def check(case: Case, language: str, world: World, home: Path, complain: Callable[[str], None]) -> str:
     world.forget()
     output = run(case, language, world, home)
-    lines = re.findall(r"probe (\S+) (\S+) (.*)", output)
+    lines = re.findall(r"(?<!lambdainvoke: )probe (\S+) (\S+) (.*)", output)
     if {place for place, _, _ in lines} != PROBES[language][1] or not output.endswith("exit status 0"):
         complain("the probe has not finished")
     for place, key, result in lines:
