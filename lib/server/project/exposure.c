@@ -27,8 +27,9 @@ static void begin_line(section *s)
 static void print_listener(const server_options *o, const char *address, uint16_t port, int is_websocket)
 {
     const char *bound = listen_address(o, address);
+    const char *scheme = is_websocket ? "ws" : "http";
 
-    printf("%s%s://", is_websocket ? "ws" : "http", o->tls_cert ? "s" : "");
+    printf("%s%s://", scheme, o->tls_cert ? "s" : "");
     printf(strchr(bound, ':') ? "[%s]:%u" : "%s:%u", bound, (unsigned)port);
 }
 

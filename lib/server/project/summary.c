@@ -28,7 +28,9 @@ static void print_list(const project *proj, const char *label, const cJSON *list
     const cJSON *each;
 
     cJSON_ArrayForEach(each, list) {
-        project_print_masked(proj, each == list->child ? label : " or ", cJSON_IsString(each) ? each->valuestring : "");
+        const char *before = each == list->child ? label : " or ";
+
+        project_print_masked(proj, before, cJSON_IsString(each) ? each->valuestring : "");
     }
 }
 

@@ -78,7 +78,8 @@ static void count_shard(void *user, const li_partition_progress *progress)
     backlog *b = user;
 
     b->n_shards++;
-    b->n_finished += progress->lag == 0;
+    if (progress->lag == 0)
+        b->n_finished++;
 }
 
 /* Whether a mapping would take unfinished records with it, because a new one at LATEST skips them. A mapping that has not
