@@ -184,7 +184,9 @@ def run_ministack(enter: list[str], image: str | None = None) -> Iterator[Server
 
 def check_urls(server: ServerProcess) -> None:
     log = server.read_log()
-    assert "listens on http://127.0.0.1:9001" in log and "0.0.0.0" not in log.replace("ws://0.0.0.0", ""), log
+    bound_addresses = "http://0.0.0.0:3000 and http://0.0.0.0:9001/_aws/execute-api/"  # these say what is open
+    assert bound_addresses in log, log
+    assert "listens on http://127.0.0.1:9001" in log and "0.0.0.0" not in log.replace(bound_addresses, "").replace("ws://0.0.0.0", ""), log
     route = server.wait_for_log(r"GET (http://127.0.0.1:3000/hello)")[1]
     function_url = server.wait_for_log(r"http://127.0.0.1:9001/_aws/lambda-url/(\w+)/")
     assert get(route) == get(function_url[0]) == (200, "one")
