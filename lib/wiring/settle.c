@@ -77,7 +77,7 @@ li_status lii_option_note_end(li_engine *engine, const lii_option *option, li_er
 }
 
 /* A function that is not registered keeps its settings for its waiting jobs. Only its reserved concurrency can end,
- * because that is taken from the other functions. On a shared store it may be another service's. */
+ * because outside a job queue that is taken from the others. On a shared store it may be another service's. */
 static int may_reset(li_engine *engine, const lii_option *option)
 {
     if (lii_function_stage(engine, option->function) != LII_FUNCTION_UNREGISTERED)

@@ -16,6 +16,7 @@ static struct {
     int is_0_7;           /* no origin and no mark is stored */
     int is_0_8;           /* no mark is stored or removed */
     int is_in_memory;     /* the next engine has no storage */
+    int is_lambda;        /* the next engine is no job queue */
     const li_allocator *allocator;
     char log[8000];
 } watched;
@@ -135,7 +136,10 @@ static inline void open_app(void)
     options.allocator = watched.allocator;
     if (!watched.is_in_memory)
         open_watched(&options);
-    MUST(li_jobs_open(&APP, NULL, NULL, NULL, &options, &rig.err));
+    if (watched.is_lambda)
+        MUST(li_engine_new(&APP, &options, &rig.err));
+    else
+        MUST(li_jobs_open(&APP, NULL, NULL, NULL, &options, &rig.err));
     add_brief_function(APP, "job");
     MUST(li_function_add(APP, "scripted", scripted, &rig.w.script, &rig.err));
 }

@@ -10,8 +10,7 @@ uint64_t lii_credit_limit_locked(const li_function *function)
     const li_engine *engine = function->engine;
     int64_t limit = function->locked.reserved >= 0
                         ? function->locked.reserved - (int64_t)function->locked.provisioned
-                        : LII_CONFIG(engine, account_concurrency) - engine->locked.pool.reserved_sum -
-                              (int64_t)engine->locked.pool.unreserved_provisioned;
+                        : LII_CONFIG(engine, account_concurrency) - lii_pool_promised_locked(engine);
 
     if (function->locked.reserved >= 0 && engine->queue_ops.borrow && limit > (int64_t)function->locked.lent)
         limit = (int64_t)function->locked.lent;
@@ -76,9 +75,12 @@ void lii_credits_trim_locked(li_function *function)
     }
 }
 
+/* In a job queue, a limit only caps its own function. */
 int64_t lii_pool_promised_locked(const li_engine *engine)
 {
-    return engine->locked.pool.reserved_sum + (int64_t)engine->locked.pool.unreserved_provisioned;
+    int64_t reserved = engine->has_job_defaults ? 0 : engine->locked.pool.reserved_sum;
+
+    return reserved + (int64_t)engine->locked.pool.unreserved_provisioned;
 }
 
 void lii_pool_reserve_locked(li_function *function, int64_t reserved)

@@ -54,8 +54,24 @@ static int waits_for_slot_locked(const stall_look *look, const lii_lane *lane)
     return lane->blocked_until_ns != 0 && look->now_ns < lane->blocked_until_ns + LI_SECOND_NS;
 }
 
-static const char *slot_cause_locked(stall_look *look, const li_function *function)
+/* The end of no handler would free a slot. Slots that the queue has not lent may be those of another process. */
+static const char *find_lack_of_slots_locked(li_function *function)
 {
+    int64_t reserved = function->locked.reserved;
+
+    if (reserved < 0 && lii_credit_limit_locked(function) == 0)
+        return "the concurrency that is reserved or provisioned leaves no slot; raise limits.account_concurrency";
+    if (reserved > 0 && (uint64_t)reserved == function->locked.provisioned && !lii_has_invocations_locked(function))
+        return "all of its reserved concurrency is provisioned for other versions; raise its limit";
+    return NULL;
+}
+
+static const char *slot_cause_locked(stall_look *look, li_function *function)
+{
+    const char *lack = find_lack_of_slots_locked(function);
+
+    if (lack)
+        return lack;
     if (lii_credits_used_locked(function) < lii_credit_limit_locked(function))
         return EXPLAINED;
     if (function->locked.reserved >= 0)
@@ -309,7 +325,7 @@ LII_COLD li_status lii_stalls_check(li_engine *engine, li_error *err)
 
 /* A refusal that the concurrency limit has not caused has no explanation. Nor has a limit of 0, which no handler holds. An
  * engine that keeps work pauses the mapping at that limit instead. */
-static int is_limit_explained_locked(stall_look *look, const li_function *function)
+static int is_limit_explained_locked(stall_look *look, li_function *function)
 {
     int is_at_limit = lii_credits_used_locked(function) >= lii_credit_limit_locked(function);
 

@@ -4,6 +4,15 @@
 #include "engine/base/journal.h"
 #include "engine/settings/rows.h"
 
+/* PostgreSQL has a row for each unit of a limit. */
+static int64_t job_limit_max(li_engine *engine)
+{
+    enum { USUAL_MAX = 10000 };
+    int64_t account = LII_CONFIG(engine, account_concurrency);
+
+    return account > USUAL_MAX ? account : USUAL_MAX;
+}
+
 /* ---- what may be, for those who register, too */
 
 li_status lii_reserve_check_locked(li_engine *engine, const li_function *function, int64_t reserved, li_error *err)
@@ -17,7 +26,11 @@ li_status lii_reserve_check_locked(li_engine *engine, const li_function *functio
         return lii_error(err, LI_E_INVALID, LI_DETAIL_RESERVED_PROVISIONED, "reserved_concurrency",
                          "reserved concurrency of %lld is less than the provisioned concurrency of %llu", (long long)reserved,
                          (unsigned long long)function->locked.provisioned);
-    if (reserved > 0 && left - reserved < LII_CONFIG(engine, min_unreserved))
+    if (engine->has_job_defaults && reserved > job_limit_max(engine))
+        return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "reserved_concurrency",
+                         "a limit must be at most %lld, but is %lld; for more, raise limits.account_concurrency",
+                         (long long)job_limit_max(engine), (long long)reserved);
+    if (!engine->has_job_defaults && reserved > 0 && left - reserved < LII_CONFIG(engine, min_unreserved))
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_RESERVED_MINIMUM, "reserved_concurrency",
                          "reserved concurrency of %lld would leave %lld unreserved; the minimum is %lld",
                          (long long)reserved, (long long)(left - reserved), (long long)LII_CONFIG(engine, min_unreserved));

@@ -1,6 +1,7 @@
 /* test_sqlite_stalls.c - the health check fails when due jobs do not start, whatever the cause, and passes while the
  * program's own settings or long jobs explain the wait (REL-110). The engine has a job queue in SQLite and a real clock,
  * which the tests move forward. The drill has the same incidents in real time, also on PostgreSQL. */
+#include <limits.h>
 #include <sqlite3.h>
 
 #include <lambdainvoke/sqlite.h>
@@ -193,6 +194,61 @@ START_TEST(test_rel_110_a_hung_job_that_holds_a_limit_fails_the_check_after_its_
     ck_assert_str_eq(rig.err.subject, waiting);
     check_contains(rig.err.text, "timed out and still counts");
     ck_assert_int_eq(li_respond(hung, NULL, 0), LI_E_STATE);
+}
+END_TEST
+
+static void add_limited_functions(int n, int64_t limit)
+{
+    char name[20];
+
+    for (int i = 0; i < n; i++) {
+        snprintf(name, sizeof name, "hook-%d", i);
+        MUST(li_function_add(jobs, name, note_run, NULL, &rig.err));
+        MUST(li_function_set_concurrency(jobs, name, LI_Z, limit, &rig.err));
+    }
+}
+
+static uint64_t count_successes(void)
+{
+    li_event_counts counts = LI_EVENT_COUNTS_INIT;
+
+    MUST(li_event_count(jobs, &counts));
+    return counts.succeeded;
+}
+
+START_TEST(test_the_limits_of_a_job_queue_reserve_nothing)
+{
+    add_limited_functions(3, 901);
+    ck_assert_int_eq(li_function_set_concurrency(jobs, "mail", LI_Z, 10001, &rig.err), LI_E_VALIDATION);
+    rig_close();
+    open_jobs();
+    send_jobs("mail", 1);
+    run_what_is_due();
+    ck_assert_uint_eq(count_successes(), 1);
+}
+END_TEST
+
+START_TEST(test_rel_110_a_wait_for_slots_that_nobody_holds_fails_the_check)
+{
+    const li_part *part = li_part_sqlite();
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    char uri[PATH_MAX + 10];
+
+    add_limited_functions(2, 500);
+    rig_close();
+    snprintf(uri, sizeof uri, "sqlite:%s", file_of(0, ""));
+    options.clock = rig.w.clock;
+    MUST(li_part_open(&part, 1, uri, LI_Z, NULL, &options.queue, &options.store, &rig.err));
+    MUST(li_engine_new(&jobs, &options, &rig.err));
+    rig.w.engine = jobs;
+    MUST(li_function_add(jobs, "mail", note_run, NULL, &rig.err));
+    send_jobs("mail", 1);
+    expect_alarm(STEPS, "mail", "raise limits.account_concurrency");
+    MUST(li_config_set(jobs, "limits.account_concurrency", 2000, &rig.err));
+    rig.skipped_ms += 300000;
+    run_what_is_due();
+    ck_assert_uint_eq(count_successes(), 1);
+    MUST(li_engine_check_backends(jobs, &rig.err));
 }
 END_TEST
 
@@ -480,6 +536,8 @@ Suite *suite_sqlite_stalls(void)
     tcase_add_test(c, test_rel_110_a_drain_fails_the_check_until_the_stop);
     tcase_add_test(c, test_rel_110_only_an_engine_that_has_run_must_keep_running);
     tcase_add_loop_test(c, test_rel_110_a_hung_job_that_holds_a_limit_fails_the_check_after_its_timeout, 0, 2);
+    tcase_add_test(c, test_the_limits_of_a_job_queue_reserve_nothing);
+    tcase_add_test(c, test_rel_110_a_wait_for_slots_that_nobody_holds_fails_the_check);
     tcase_add_loop_test(c, test_rel_110_jobs_need_a_caller_unless_one_is_busy, 0, 2);
     tcase_add_loop_test(c, test_rel_110_a_pause_a_limit_or_a_delay_explains_a_wait, 0, 4);
     tcase_add_test(c, test_rel_110_busy_workers_explain_a_wait_but_not_a_lost_function);

@@ -749,6 +749,7 @@ END_TEST
 
 START_TEST(test_a_stale_reservation_gives_way)
 {
+    watched.is_lambda = 1;
     restart();
     set_number(LI_OPTION_CONCURRENCY, 500);
     ck_assert_int_eq(li_function_set_option(APP, "scripted", LI_OPTION_CONCURRENCY, 500, NULL, NULL), LI_E_VALIDATION);
