@@ -14,6 +14,17 @@
 #include "base/outbox_view.h"
 #include "base/quarantine.h"
 
+/* The limits of a function, which the queue checks for all processes inside a take. A slot is one unit of the function's
+ * concurrency limit. An event has one for as long as its attempt lasts. */
+typedef struct lii_take_limits {
+    uint64_t slots;  /* the concurrency limit; 0: none */
+    uint64_t starts; /* in any period; 0: there is no rate */
+    uint64_t period_ms;
+    uint64_t margin_ms; /* in and out: the events will start within this time after the call, or go back */
+    int lacks_slot;     /* out: further events would have had no slot */
+    uint64_t rate_ms;   /* out: the rate allows the next start after this time; 0: at once */
+} lii_take_limits;
+
 typedef struct lii_sharing_ops {
     /* The engine is complete (1), or is about to be freed (0). In between, the queue sends heartbeats and reports what
      * other processes do from threads of its own, however the engine is run. LI_E_NOMEM: they could not be started. */
@@ -52,6 +63,14 @@ typedef struct lii_sharing_ops {
     uint64_t (*count_unstored)(void *self);
     /* About when the lane's oldest due event became due; UINT64_MAX: none is due. It does not ask the database. */
     uint64_t (*oldest_due)(void *self, uint32_t lane);
+    /* The takes of this thread keep to these limits, until the next call. NULL: to none. It is no take of its own, so that a
+     * queue which wraps this one sees each take. */
+    void (*limit_takes)(lii_take_limits *limits);
+    /* The attempt of this lease has ended, which frees its slot. If its handler still runs, the slot stays taken as a unit
+     * that li_queue_host.lend has given. */
+    void (*end_attempt)(void *self, uint64_t token, int is_still_running);
+    /* Takes back the units of a function's limit that li_queue_host.lend has given, and that are idle. */
+    void (*give_back)(void *self, const char *function);
 } lii_sharing_ops;
 
 typedef struct lii_sharing {

@@ -17,7 +17,8 @@ enum {
     OF_APPEND = 42,
     OF_UNIQUE = 47,
     OF_RUN_KEYS = 58,
-    OF_FAILURES = 59
+    OF_FAILURES = 59,
+    OF_KEPT_SLOTS = 65
 };
 
 static int has_unique_key(const li_event_header *header, const char *tail)
@@ -458,6 +459,27 @@ static li_status add_failures(lii_pg *q, lii_pg_batch *b)
     return a ? end_call(q, b, OF_FAILURES, 6) : LI_OK;
 }
 
+static li_status add_kept_slots(lii_pg *q, lii_pg_batch *b)
+{
+    lii_buf *a = NULL;
+
+    for (const lii_pg_event *e = b->changes; e; e = e->next) {
+        li_slice function;
+
+        if (!e->keeps_credit)
+            continue;
+        if (!a)
+            a = begin_call(q, b, LII_PG_KEEP_SLOTS, OF_KEPT_SLOTS, "bnn");
+        pthread_mutex_lock(&q->lock);
+        function = lii_pg_function_of(&q->locked.lanes[e->header.lane]);
+        pthread_mutex_unlock(&q->lock);
+        lii_pg_array_add(&a[0], function.ptr, function.len);
+        lii_pg_array_add_number(&a[1], e->credit);
+        lii_pg_array_add_number(&a[2], e->lease);
+    }
+    return a ? end_call(q, b, OF_KEPT_SLOTS, 3) : LI_OK;
+}
+
 static li_status add_delays(lii_pg *q, lii_pg_batch *b)
 {
     lii_pg_event *e = next_change(b->changes, LII_PG_DELAYED);
@@ -519,6 +541,8 @@ li_status lii_pg_batch_build(lii_pg *q, lii_pg_batch *b)
         status = add_ends(q, b, LII_PG_ENDED, LII_PG_END, OF_END);
     if (status == LI_OK)
         status = add_delays(q, b);
+    if (status == LI_OK)
+        status = add_kept_slots(q, b);
     if (status == LI_OK)
         status = add_ends(q, b, LII_PG_SET_ASIDE, LII_PG_ASIDE, OF_ASIDE);
     if (status == LI_OK)

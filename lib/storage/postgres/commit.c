@@ -477,6 +477,11 @@ static void settle_changes(lii_pg *q, lii_pg_batch *b, li_status status)
             lower_locked(q, &q->locked.lanes[lane], e->header.due_ms, 0);
             pthread_mutex_unlock(&q->lock);
         }
+        if (e->keeps_credit) {
+            pthread_mutex_lock(&q->lock);
+            q->locked.lanes[lane].limits->has_kept_credit = 1;
+            pthread_mutex_unlock(&q->lock);
+        }
         lii_free(&q->allocator, e->error);
         lii_free(&q->allocator, e);
         if (is_due && q->host && !q->is_closing)

@@ -4,7 +4,9 @@
  * A host that has no free credit asks for one, then for two, four and so on. After MOMENT_MS it returns those that no
  * handler uses. If other hosts are waiting, it also returns the rest as their handlers end. A host that has written no
  * heartbeat for half a TTL stops using its credits, and other hosts get them only after its last handler must have
- * ended. */
+ * ended.
+ *
+ * The events of a job queue borrow nothing, because their take claims the same rows (limits.c). */
 #include <stdio.h>
 #include <string.h>
 
@@ -157,10 +159,12 @@ static void give_back(lii_pg *q, lii_pg_credit *c)
     c->next = 1;
     add_function(&call, LII_PG_GIVE_BACK, c);
     lii_pg_add_number(&call, q->lending.host);
-    lii_pg_add_number(&call, c->held);
+    lii_pg_add_number(&call, used);
     status = lii_pg_ask(q, &q->lend, &call, 1, &result, &err);
     report(q, c, status, &err);
     c->is_doubted = status != LI_OK;
+    if (status == LI_OK)
+        c->held = lii_pg_number(result, 0, 1);
     c->is_yielding = !c->is_doubted && lii_pg_number(result, 0, 0) != 0;
     if (c->is_yielding)
         c->again_ms = lii_pg_clock_ms() + MOMENT_MS + REFUSED_MS; /* let the waiting hosts borrow first */
@@ -201,6 +205,32 @@ void lii_pg_give_back(lii_pg *q)
     pthread_mutex_unlock(&q->lend.lock);
 }
 
+void lii_pg_give_back_function(void *self, const char *function)
+{
+    lii_pg *q = self;
+    lii_pg_credit *c;
+
+    pthread_mutex_lock(&q->lend.lock);
+    c = living_host(q) ? credit_of(q, function) : NULL;
+    if (c)
+        give_back(q, c);
+    else
+        q->host->lend(q->host->engine, function, 0);
+    pthread_mutex_unlock(&q->lend.lock);
+}
+
+void lii_pg_doubt_credits(lii_pg *q, const char *function)
+{
+    lii_pg_credit *c;
+
+    pthread_mutex_lock(&q->lend.lock);
+    c = credit_of(q, function);
+    if (c)
+        c->is_doubted = 1;
+    pthread_cond_signal(&q->lending.work);
+    pthread_mutex_unlock(&q->lend.lock);
+}
+
 void lii_pg_lending_end(lii_pg *q)
 {
     PGresult *result;
@@ -208,7 +238,7 @@ void lii_pg_lending_end(lii_pg *q)
     size_t i;
 
     pthread_mutex_lock(&q->lend.lock);
-    for (i = 0; i < q->lending.n; i++) {
+    for (i = 0; i < q->lending.n && q->lending.host != 0; i++) {
         add_function(&call, LII_PG_GIVE_BACK, &q->lending.credits[i]);
         lii_pg_add_number(&call, q->lending.host);
         lii_pg_add_number(&call, 0);

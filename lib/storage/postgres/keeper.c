@@ -392,6 +392,7 @@ void lii_pg_beat(lii_pg *q)
     if (has_keeper && q->keeping.obstacle_ms == 0)
         lii_pg_reconcile(q);
     lii_pg_raise_oldest(q);
+    lii_pg_limits_tend(q);
     if (has_keeper)
         lii_pg_vacuum(q);
     else

@@ -55,6 +55,7 @@ static void destroy(lii_pg *q)
         lii_free(&allocator, q->sql[i]);
     lii_buf_fini(&q->locked.absent_leases);
     lii_table_fini(&q->locked.names);
+    lii_pg_limits_free(q);
     lii_pg_forget_rows_locked(q);
     lii_pg_following_free(q);
     lii_pg_messages_free(q);
@@ -98,6 +99,7 @@ static lii_pg *make(const li_allocator *allocator)
     atomic_init(&q->refs, 1);
     lii_buf_init(&q->locked.absent_leases, &q->allocator);
     lii_table_init(&q->locked.names, &q->allocator);
+    lii_table_init(&q->locked.limits, &q->allocator);
     lii_table_init(&q->locked.rows, &q->allocator);
     lii_table_init(&q->following.keys, &q->allocator);
     pthread_mutex_init(&q->following.lock, NULL);

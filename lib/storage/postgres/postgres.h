@@ -27,6 +27,7 @@
  *   outcome.c  the state of an event that another host may have run
  *   locate.c   lanes and events that another host has just added
  *   credit.c   reserved concurrency, which hosts lend each other
+ *   limits.c   the concurrency limits and rates that a take checks
  *   cluster.c  reports on the hosts, and metrics
  *   follow.c   the changes of settings that other hosts have made, and the lock for changes
  *   message*.c, reader.c   shared local queues, and the leases of mappings (message.h)
@@ -58,7 +59,7 @@
 #include "storage/postgres/message_sql.h"
 
 enum {
-    LII_PG_SCHEMA = 8,       /* the current version of the schema */
+    LII_PG_SCHEMA = 9,       /* the current version of the schema */
     LII_PG_OLDEST = 7,       /* the lowest version of the hosts that may share these tables */
     LII_PG_VISITABLE = 5,    /* the first version that has all that `lambdainvoke jobs` needs */
     LII_PG_HAS_MESSAGES = 3, /* the first version with tables for the messages of local queues */
@@ -73,9 +74,11 @@ enum {
     LII_PG_FAILURE_MS = 30000,  /* the storage check forgets a failure after so long, as no write may follow */
     LII_PG_LOCKED_MS = 30000,   /* a write waits so long for a locked table */
     LII_PG_LOST_TAKES = 64,
+    LII_PG_FUNCTION_SIZE = 72,
     LII_PG_TOLD = 32,
-    LII_PG_ARRAYS = 65,                      /* the array arguments of a commit */
-    LII_PG_CALLS = 16 + LII_PG_MESSAGE_CALLS /* the most statements in a commit */
+    LII_PG_ARRAYS = 68,                      /* the array arguments of a commit */
+    LII_PG_ARGUMENTS = 15,                   /* the most of a statement */
+    LII_PG_CALLS = 17 + LII_PG_MESSAGE_CALLS /* the most statements in a commit */
 };
 
 #define LII_PG_FEW 10000 /* events that a heartbeat counts; a macro, because it is part of a statement */
@@ -97,7 +100,8 @@ enum {
     X(LAST_CHANGE) X(NEW_CHANGES) X(ALL_SETTINGS) X(GUARD) X(LOCK) X(RENEW_LOCK) X(UNLOCK) X(RAISE_OLDEST) \
     X(COUNT_STATES) X(LIST_NEW) X(LIST_RETRYING) X(LIST_RUNNING) X(GET_EVENT) X(COUNT_FAILED) X(LIST_FAILED) \
     X(FIND_UNIQUE) X(COUNT_ASIDE) X(LIST_ASIDE) X(REMOVE_ASIDE) X(FREE_STRANDED) X(SUPERSEDED) X(AWAIT_TABLES) \
-    X(OBSTACLE) X(LOCKED_ROWS) X(EXCUSE)
+    X(OBSTACLE) X(LOCKED_ROWS) X(EXCUSE) X(PREPARE_LIMITS) X(TAKE_LIMITED) X(AFTER_LIMITED) X(KEEP_SLOTS) X(FREE_SLOTS) \
+    X(FORGET_STARTS)
 #define LII_PG_SQL_ENUM(name) LII_PG_##name,
 enum { LII_PG_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_MESSAGE_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_N_SQL };
 
@@ -130,9 +134,9 @@ typedef struct lii_pg_link {
 typedef struct lii_pg_call {
     int sql; /* LII_PG_… */
     int n;
-    const char *values[12]; /* NULL: the argument is in numbers, or is SQL NULL */
-    int lengths[12];
-    char numbers[12][8];
+    const char *values[LII_PG_ARGUMENTS]; /* NULL: the argument is in numbers, or is SQL NULL */
+    int lengths[LII_PG_ARGUMENTS];
+    char numbers[LII_PG_ARGUMENTS][8];
 } lii_pg_call;
 
 void lii_pg_call_init(lii_pg_call *call, int sql);
@@ -198,6 +202,8 @@ struct lii_pg_event {
     uint64_t row_due;   /* by the database's clock */
     const char *record; /* points into data */
     char *error;        /* of note_error, which the delay stores; NULL: none */
+    uint64_t slice;     /* limits.c: the row of `rate` that counts its start; 0: none */
+    uint32_t credit;    /* limits.c: the number of the row of `credit` that is its slot; 0: none */
     uint32_t record_len;
     uint32_t error_len;
     uint32_t slot;
@@ -210,6 +216,7 @@ struct lii_pg_event {
     uint8_t is_interrupted; /* excuse.c: its row is not to count this start */
     uint8_t was_absent;     /* excuse.c has noted this lease */
     uint8_t has_successor;  /* when it was taken */
+    uint8_t keeps_credit;   /* its handler outlasts the lease, so the commit turns its slot into a borrowed credit */
     struct {                /* as in li_outcome; state 0: it has not failed */
         uint8_t state;
         uint8_t condition;
@@ -223,6 +230,18 @@ typedef struct lii_pg_slot {
     uint32_t generation;
     uint32_t next; /* the next free slot */
 } lii_pg_slot;
+
+/* What this host knows of a function's limits (limits.c). */
+typedef struct lii_pg_limits {
+    uint64_t *
+        ended; /* by the number of a credit, from 1: the lease under which it was last a slot here, if that has ended */
+    uint32_t n_credits;    /* the room in `ended` */
+    uint32_t n_rows;       /* the function has so many rows of credits */
+    uint64_t n_opened;     /* take.n_opened when that was so */
+    uint64_t unused_slice; /* a row of `rate` counts so many starts that have not happened */
+    uint64_t n_unused;
+    int has_kept_credit; /* credit.c does not know of it yet */
+} lii_pg_limits;
 
 typedef struct lii_pg_lane {
     char *name;
@@ -246,6 +265,7 @@ typedef struct lii_pg_lane {
         uint64_t since_ms;    /* every poll from then to that one has found some; 0: none has */
         uint64_t counted_ms;  /* the earliest due time of the waiting events at the last count; 0: unknown */
     } due;
+    lii_pg_limits *limits; /* of its function; NULL until a take has limits */
     int is_due_known;
     int is_woken;     /* the engine was told of due events, and has not come for them yet */
     int is_asked_for; /* the engine has opened this lane */
@@ -329,7 +349,7 @@ typedef struct lii_pg_comparison {
 
 /* This host's share of the reserved concurrency of one function (credit.c). */
 typedef struct lii_pg_credit {
-    char name[72];
+    char name[LII_PG_FUNCTION_SIZE];
     uint64_t made;     /* the function has at least so many rows of credits */
     uint64_t held;     /* how many of them this host holds */
     uint64_t next;     /* how many to ask for next time */
@@ -429,8 +449,9 @@ struct lii_pg {
     pthread_cond_t gathered; /* the requests that the next commit waits for have come */
     pthread_cond_t idle;     /* a turn has ended, or a request has its result */
     struct {
-        lii_table names; /* lane name -> number + 1 */
-        lii_table rows;  /* locate.c: the rows of recently found events, by ID */
+        lii_table limits; /* function name -> lii_pg_limits */
+        lii_table names;  /* lane name -> number + 1 */
+        lii_table rows;   /* locate.c: the rows of recently found events, by ID */
         lii_pg_lane *lanes;
         size_t n_lanes;
         size_t cap_lanes;
@@ -478,6 +499,7 @@ struct lii_pg {
         uint64_t n_polls;         /* due.c: that have asked for the lanes with due events */
         uint64_t recount_ms;      /* monotonic: a queue that seems full is not counted again before */
         uint64_t late;            /* ends of events that found their lease lost */
+        int has_had_slots;        /* limits.c */
         size_t n_new_lane_puts;   /* unsettled requests with has_new_lane */
         struct {                  /* held.c */
             lii_pg_request *first, *last;
@@ -685,6 +707,40 @@ void lii_pg_watch_stalls(lii_pg *q);                    /* after each heartbeat;
 li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
                       size_t *n);
 
+/* ---- limits.c */
+
+/* The limits of one query of a round. */
+typedef struct lii_pg_limited {
+    lii_take_limits limits; /* all zero: the query has none */
+    const char *function;   /* the start of the lane's name */
+    size_t function_len;
+    uint32_t n_rows; /* of credits, which the query creates if it must */
+    uint64_t n_opened;
+    int has_rows;    /* it need not create any */
+    int is_prepared; /* it begins with LII_PG_PREPARE_LIMITS */
+    int has_lock;    /* which has not met another host's */
+    uint64_t unused_slice;
+    uint64_t n_unused;
+    uint64_t n_free; /* slots that it has found */
+    lii_buf ended;
+} lii_pg_limited;
+
+void lii_pg_limit_takes(lii_take_limits *limits); /* lii_sharing_ops.limit_takes */
+lii_take_limits *lii_pg_limits_of_thread(void);
+/* A round calls these in this order, with take.lock. l->limits must be set. After an error, it calls only the last. */
+li_status lii_pg_limits_begin_locked(lii_pg *q, lii_pg_lane *lane, lii_pg_limited *l);
+void lii_pg_limits_prepare_call(const lii_pg_limited *l, lii_pg_call *call);
+void lii_pg_limits_extend_calls(const lii_pg_limited *l, lii_pg_call *take, lii_pg_call *next_due);
+void lii_pg_limits_read(lii_pg_limited *l, const PGresult *prepared, const PGresult *after); /* prepared may be NULL */
+void lii_pg_limits_end_locked(lii_pg *q, lii_pg_lane *lane, lii_pg_limited *l, size_t n_wanted, size_t n_taken,
+                              li_status status);
+void lii_pg_limits_end_attempt_locked(lii_pg *q, lii_pg_event *e, int is_still_running);
+void lii_pg_limits_end_lease_locked(lii_pg *q, lii_pg_event *e);
+void lii_pg_limits_close(lii_pg *q);
+li_slice lii_pg_function_of(const lii_pg_lane *lane);
+void lii_pg_limits_free(lii_pg *q);
+void lii_pg_limits_tend(lii_pg *q); /* after each heartbeat; with keep.lock */
+
 /* ---- take.c, list.c */
 uint64_t lii_pg_new_lease_locked(lii_pg *q); /* 0: other hosts may consider this one dead, so it must take nothing */
 void lii_pg_lose_take(lii_pg *q, uint64_t lease, li_status status); /* frees the rows of a take that has failed */
@@ -776,8 +832,10 @@ void lii_pg_reconcile(lii_pg *q);
 
 /* ---- credit.c */
 void lii_pg_borrow(void *self, const char *function, uint64_t reserved, uint64_t timeout_ms);
-void lii_pg_give_back(lii_pg *q);   /* returns unused credits; called by the lender or a driven engine */
-void lii_pg_lending_end(lii_pg *q); /* returns all credits; no handler may be running */
+void lii_pg_give_back(lii_pg *q); /* returns unused credits; called by the lender or a driven engine */
+void lii_pg_give_back_function(void *self, const char *function);
+void lii_pg_doubt_credits(lii_pg *q, const char *function); /* the table may show more of them as ours */
+void lii_pg_lending_end(lii_pg *q);                         /* returns all credits; no handler may be running */
 void *lii_pg_lender(void *user);
 
 /* ---- follow.c */

@@ -187,6 +187,7 @@ static li_status queue_ack(void *self, const uint64_t *tokens, size_t n)
             continue;
         }
         lii_pg_lease_end_locked(q, e);
+        lii_pg_limits_end_lease_locked(q, e);
         lii_pg_leave_locked(q, &e->header);
         e->change = LII_PG_ENDED;
         lii_pg_changed_locked(q, e);
@@ -238,6 +239,7 @@ static li_status queue_delay(void *self, uint64_t token, const li_event_header *
     e = find_locked(q, token);
     if (e) {
         lii_pg_lease_end_locked(q, e);
+        lii_pg_limits_end_lease_locked(q, e);
         if (e->is_started || header->starts != e->header.starts)
             e->lost = 0; /* the end of that attempt is known */
         e->header.due_ms = header->due_ms;
@@ -444,6 +446,18 @@ static int queue_has_successor(void *self, uint64_t token)
     return has_successor;
 }
 
+static void end_attempt(void *self, uint64_t token, int is_still_running)
+{
+    lii_pg *q = self;
+    lii_pg_event *e;
+
+    pthread_mutex_lock(&q->lock);
+    e = find_locked(q, token);
+    if (e)
+        lii_pg_limits_end_attempt_locked(q, e, is_still_running);
+    pthread_mutex_unlock(&q->lock);
+}
+
 static void recount(void *self)
 {
     lii_pg_recount(self);
@@ -467,6 +481,9 @@ static const lii_sharing_ops sharing_ops = {
     .swap_deadline = lii_pg_swap_deadline,
     .count_unstored = lii_pg_count_unstored,
     .oldest_due = lii_pg_oldest_due,
+    .limit_takes = lii_pg_limit_takes,
+    .end_attempt = end_attempt,
+    .give_back = lii_pg_give_back_function,
 };
 
 static li_status queue_open(void *self, const li_queue_host *host, li_error *err)
@@ -593,6 +610,7 @@ static void queue_close(void *self)
     give_back(q);
     lii_pg_flush(q);
     write_postponed(q);
+    lii_pg_limits_close(q);
     lii_pg_lending_end(q);
     lii_pg_host_end(q);
     q->locked.held.is_enabled = 0;

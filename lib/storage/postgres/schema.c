@@ -36,10 +36,13 @@
 #define COUNT_LOST(lost) "lost = lost + (is_entered AND lost < 255 AND NOT " WAS_UNSEEN(lost) ")::int, " \
                          "starts = starts - " WAS_UNSEEN(lost) "::int"
 /* $1 the new lease, $2 lane, $3 now, $4 and $5 where to begin, $6 how many, $9 whether to count starts */
-#define TAKE_DUE "UPDATE @.event SET lease = $1::bigint, " COUNT_LOST("$7") " + " IS_MARKED "::int, is_entered = " IS_MARKED \
+#define TAKE_DUE(how_many) "UPDATE @.event SET lease = $1::bigint, " COUNT_LOST("$7") " + " IS_MARKED "::int, is_entered = " IS_MARKED \
     " WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane = $2::bigint AND due <= $3::bigint " \
-    "AND (due, key) >= ($4::bigint, $5::bigint) AND " IS_FREE("$7", "$8") " ORDER BY due, key LIMIT $6::bigint " \
-    "FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS
+    "AND (due, key) >= ($4::bigint, $5::bigint) AND " IS_FREE("$7", "$8") " ORDER BY due, key LIMIT " how_many \
+    " FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS \
+    ", CASE WHEN successor IS NOT NULL THEN (SELECT s.key FROM @.event s WHERE s.key = event.successor) END AS successor"
+#define NEXT_DUE "SELECT due FROM @.event WHERE lane = $1::bigint AND (due, key) >= ($2::bigint, $3::bigint) AND " \
+    IS_FREE("$4", "$5") " ORDER BY due, key LIMIT 1"
 #define IS_UNLOCKED(keys) "e.key = ANY(ARRAY(SELECT key FROM @.event WHERE key = ANY(" keys "::bigint[]) FOR UPDATE SKIP LOCKED))"
 #define HELD_LEASES "SELECT h.slot, h.lease FROM unnest($1::bigint[], $2::bigint[], $3::uuid[], $4::bigint[]) AS h (key, lease, id, slot) "
 /* After a failover, another event may have the same key. A lease under an earlier number of this host is free. */
@@ -73,6 +76,49 @@
     "WHERE id = " id "::uuid LIMIT 1)"
 #define LOCK_ENDS(ms) "expires = clock_timestamp() + " ms " * interval '1 millisecond'"
 
+/* A row c of `credit` is the slot of an event if a take of its host has written it. A host of release 0.9 does not clear the
+ * lease when it borrows the row. */
+#define IS_SLOT "c.lease >> 40 = c.host"
+#define HAS_ENDED "NOT EXISTS (SELECT FROM @.event WHERE key = c.event AND lease = c.lease OFFSET 0)"
+#define IS_ABANDONED "EXISTS (SELECT FROM @.host h WHERE h.id = c.host AND h.is_gone " \
+    "AND h.ended + c.timeout_ms * interval '1 millisecond' < clock_timestamp() OFFSET 0)"
+/* Locks the free credits of a function. A row that has changed since the statement began is left out, because the
+ * statement would not see the lease of its new event. */
+#define FREE_CREDITS(function, limit, condition, how_many) "SELECT locked.number FROM (SELECT number, host, lease " \
+    "FROM @.credit c WHERE function = " function "::bytea AND number <= " limit "::bigint AND " condition \
+    " ORDER BY number OFFSET 0) AS seen, LATERAL (SELECT number FROM @.credit WHERE function = " function "::bytea " \
+    "AND number = seen.number AND host = seen.host AND lease = seen.lease FOR UPDATE SKIP LOCKED) AS locked " \
+    "LIMIT " how_many "::bigint"
+#define IS_WANTED(ms) "wanted > clock_timestamp() - interval '" #ms " milliseconds'"
+#define HAS_LOCK "current_setting('lambdainvoke.has_lock')::boolean"
+
+/* The parts of LII_PG_TAKE_LIMITED. The first slot is left to a host that keeps asking to borrow one. */
+#define IS_FREE_SLOT "(number > 1 OR (wanted_by <> 0 AND " IS_WANTED(300) ") IS NOT TRUE) AND (host = 0 OR " IS_SLOT \
+    " AND (lease = ($12::bigint[])[number] OR lease = ANY($7::bigint[]) OR " HAS_ENDED ") " \
+    "OR host <> $1::bigint >> 40 AND " IS_ABANDONED ")"
+#define WITH_FREE "free AS MATERIALIZED (" FREE_CREDITS("$10", "$11", IS_FREE_SLOT, "$6") "), "
+#define WITH_CLOCK "clock AS MATERIALIZED (SELECT now, now + $15::bigint AS at, (now + $15::bigint) / width * width AS slice " \
+    "FROM (SELECT " NOW_MS " AS now, greatest($14::bigint / 64, 1) AS width OFFSET 0) AS c), "
+#define WITH_ROOM "room AS MATERIALIZED (SELECT least($6::bigint, " \
+    "CASE WHEN $11::bigint > 0 THEN set_config('lambdainvoke.n_free', (SELECT count(*) FROM free)::text, true)::bigint END, " \
+    "CASE WHEN $13::bigint = 0 THEN NULL WHEN NOT " HAS_LOCK " THEN 0 ELSE greatest($13::bigint - " \
+    "(SELECT coalesce(sum(n), 0)::bigint FROM @.rate WHERE function = $10::bytea " \
+    "AND at > (SELECT now FROM clock) - $14::bigint), 0) END) AS n), "
+#define WITH_TAKEN "taken AS (" TAKE_DUE("(SELECT n FROM room)") "), " \
+    "paired AS MATERIALIZED (SELECT t.*, (ARRAY(SELECT number FROM free))[t.place]::bigint AS number " \
+    "FROM (SELECT *, row_number() OVER () AS place FROM taken) AS t), "
+#define WITH_CLAIMED "claimed AS (UPDATE @.credit c SET host = $1::bigint >> 40, lease = $1::bigint, timeout_ms = 0, " \
+    "event = (ARRAY(SELECT key FROM paired))[array_position(ARRAY(SELECT number FROM paired), c.number::bigint)] " \
+    "WHERE function = $10::bytea AND number = ANY(ARRAY(SELECT number FROM paired))), "
+#define WITH_COUNTED "counted AS (INSERT INTO @.rate AS r SELECT $10::bytea, slice, at, (SELECT count(*) FROM taken) FROM clock " \
+    "WHERE $13::bigint > 0 AND EXISTS (SELECT FROM taken) " \
+    "ON CONFLICT (function, slice) DO UPDATE SET at = greatest(r.at, excluded.at), n = r.n + excluded.n), "
+/* A take that finds only borrowed slots asks for them, as the host 0. */
+#define WITH_ASKED "asked AS (UPDATE @.credit SET wanted = clock_timestamp(), wanted_by = 0 WHERE $11::bigint > 0 " \
+    "AND NOT EXISTS (SELECT FROM free) AND function = $10::bytea AND number = (SELECT number FROM @.credit " \
+    "WHERE function = $10::bytea AND number = 1 AND EXISTS (SELECT FROM @.credit c WHERE function = $10::bytea " \
+    "AND host <> 0 AND NOT " IS_SLOT ") FOR UPDATE SKIP LOCKED)) "
+
 static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_SESSION] = "SELECT pg_backend_pid()::bigint",
     /* The session with the process ID $1 ends 20 seconds after its client's last packet. The URI's options take precedence. */
@@ -81,7 +127,7 @@ static const char *const texts[LII_PG_N_SQL] = {
         "('tcp_keepalives_interval', '5'), ('tcp_keepalives_count', '3'), ('tcp_user_timeout', '20000')) AS v (name, ours) "
         "USING (name) WHERE pg_backend_pid() = $1::int AND source <> 'client'",
     [LII_PG_OPTIONS] = "SELECT " PLANS ", " LOCK_WAIT,
-    /* Commits without waiting for the disk. Losing a lease in a crash only makes an event run again. */
+    /* Commits without waiting for the disk. A crash then loses leases and their slots, so those events run again. */
     [LII_PG_QUICKLY] = "SELECT " PLANS ", " LOCK_WAIT ", set_config('synchronous_commit', 'off', true)",
     /* Of two copies of a batch one finds its number taken, divides by zero and changes nothing. So does a
      * batch that arrives outside the times $3 and $4, because its host is wrong about our clock. */
@@ -217,8 +263,7 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_OLD_KEYS] = "DELETE FROM @.idempotency WHERE accepted < $1::bigint",
     [LII_PG_TELL_KEYS] =
         "SELECT lane::bigint, key, id, accepted FROM @.idempotency WHERE accepted >= $1::bigint ORDER BY accepted",
-    [LII_PG_TAKE] = TAKE_DUE
-    ", CASE WHEN successor IS NOT NULL THEN (SELECT s.key FROM @.event s WHERE s.key = event.successor) END",
+    [LII_PG_TAKE] = TAKE_DUE("$6::bigint"),
     [LII_PG_TAKE_ID] = "UPDATE @.event SET lease = $1::bigint, " COUNT_LOST(
         "$4") ", "
               "is_entered = false WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane + 0 = $2::bigint AND key = $3::bigint "
@@ -239,9 +284,7 @@ static const char *const texts[LII_PG_N_SQL] = {
         "FROM @.lane WHERE name > $1::bytea || ':'::bytea AND name < $1::bytea || ';'::bytea) AS l, "
         "LATERAL (SELECT FROM @.event e WHERE e.lane = l.id ORDER BY e.due DESC LIMIT 1) AS e",
     [LII_PG_COUNT_LANE] = "SELECT count(*) FROM @.event WHERE lane = $1::bigint",
-    [LII_PG_NEXT_DUE] =
-        "SELECT due FROM @.event WHERE lane = $1::bigint AND (due, key) >= ($2::bigint, $3::bigint) AND " IS_FREE(
-            "$4", "$5") " ORDER BY due, key LIMIT 1",
+    [LII_PG_NEXT_DUE] = NEXT_DUE,
     [LII_PG_EACH] =
         "SELECT id, accepted, due, starts::bigint, failures::bigint, throttles::bigint, octet_length(payload)::bigint, "
         "coalesce(octet_length(tail), 0)::bigint, (NOT " IS_FREE(
@@ -299,7 +342,7 @@ static const char *const texts[LII_PG_N_SQL] = {
         "l.mode), l.granted FROM pg_locks l JOIN pg_class c ON c.oid = l.relation WHERE l.locktype = 'relation' "
         "AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database()) "
         "AND c.relnamespace = '@'::regnamespace "
-        "AND c.relname IN ('event', 'batch', 'host', 'lane', 'setting', 'meta', 'change', 'idempotency', 'failure', 'credit') "
+        "AND c.relname IN ('event', 'batch', 'host', 'lane', 'setting', 'meta', 'change', 'idempotency', 'failure', 'credit', 'rate') "
         "AND l.mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock') "
         "ORDER BY 1, 3 DESC, 2 LIMIT 1",
     /* The positions in $1 of the keys whose rows are locked, and a description. */
@@ -339,18 +382,59 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_CREDITS] =
         "INSERT INTO @.credit (function, number) SELECT $1::bytea, n FROM generate_series(1, $2::bigint) AS n ON CONFLICT DO NOTHING",
     [LII_PG_BORROW] =
-        "UPDATE @.credit SET host = $3::bigint, timeout_ms = $4::bigint WHERE function = $1::bytea AND number = ANY(ARRAY("
-        "SELECT number FROM @.credit c WHERE function = $1::bytea AND number <= $2::bigint AND (host = 0 OR EXISTS ("
-        "SELECT FROM @.host h WHERE h.id = c.host AND h.is_gone AND h.ended + c.timeout_ms * interval '1 millisecond' < clock_timestamp())) "
-        "ORDER BY number LIMIT $5::bigint FOR UPDATE OF c SKIP LOCKED)) RETURNING number::bigint",
+        "UPDATE @.credit SET host = $3::bigint, timeout_ms = $4::bigint, lease = 0 WHERE function = $1::bytea AND number = ANY(ARRAY(" FREE_CREDITS(
+            "$1", "$2", "(host = 0 OR " IS_SLOT " AND " HAS_ENDED " OR " IS_ABANDONED ")",
+            "$5") ")) RETURNING number::bigint",
     [LII_PG_WANT] =
         "UPDATE @.credit SET wanted = clock_timestamp(), wanted_by = $2::bigint WHERE function = $1::bytea AND number = 1",
-    /* Returns all but $3 of the host's credits. The result says whether another host is waiting for one. */
+    /* Returns all but $3 of the credits that the host has borrowed. The result says whether another host or a take is
+     * waiting for one, and how many the host keeps. */
     [LII_PG_GIVE_BACK] =
-        "WITH g AS (UPDATE @.credit SET host = 0 WHERE function = $1::bytea AND number = ANY(ARRAY(SELECT number FROM @.credit "
-        "WHERE function = $1::bytea AND host = $2::bigint ORDER BY number OFFSET $3::bigint FOR UPDATE))) "
-        "SELECT count(*) FROM @.credit WHERE function = $1::bytea AND number = 1 AND wanted_by <> $2::bigint "
-        "AND wanted > clock_timestamp() - interval '1 second'",
+        "WITH own AS MATERIALIZED (SELECT number FROM @.credit c WHERE function = $1::bytea AND host = $2::bigint "
+        "AND NOT " IS_SLOT " ORDER BY number FOR UPDATE), "
+        "g AS (UPDATE @.credit SET host = 0 WHERE function = $1::bytea AND number = ANY(ARRAY(SELECT number FROM own OFFSET $3::bigint))) "
+        "SELECT count(*), least((SELECT count(*) FROM own), $3::bigint) FROM @.credit WHERE function = $1::bytea AND number = 1 "
+        "AND wanted_by <> $2::bigint AND " IS_WANTED(1000),
+    /* Tries the lock of the function $1. With it, the function gets $2 rows of credits, loses the starts that are older than
+     * its period $3, and $5 starts of the slice $4. The take is a statement of its own, so it sees all that the previous holder
+     * has written. */
+    [LII_PG_PREPARE_LIMITS] =
+        "WITH l AS MATERIALIZED (SELECT set_config('lambdainvoke.has_lock', pg_try_advisory_xact_lock(hashtextextended("
+        "encode($1::bytea, 'escape'), '@.rate'::regclass::oid::bigint))::text, true)::boolean AS has_lock), "
+        "c AS (INSERT INTO @.credit (function, number) SELECT $1::bytea, n FROM generate_series(1, $2::bigint) AS n "
+        "WHERE (SELECT has_lock FROM l) AND NOT EXISTS (SELECT FROM @.credit WHERE function = $1::bytea AND number = n OFFSET 0) "
+        "ON CONFLICT DO NOTHING), "
+        "d AS (DELETE FROM @.rate WHERE $3::bigint > 0 AND (SELECT has_lock FROM l) AND function = $1::bytea "
+        "AND slice <> $4::bigint AND at <= (SELECT " NOW_MS ") - $3::bigint), "
+        "u AS (UPDATE @.rate SET n = greatest(n - $5::bigint, 0) WHERE $5::bigint > 0 AND (SELECT has_lock FROM l) "
+        "AND function = $1::bytea AND slice = $4::bigint) "
+        "SELECT has_lock::int::bigint FROM l",
+    /* LII_PG_TAKE for the function $10, which has $11 slots, and $13 starts in $14 milliseconds. 0 stands for no such limit.
+     * $12 has the leases that have ended on this host, by the number of their slot. A start counts as $15 milliseconds late.
+     * Each row of the result ends in its position, its slot and its slice. */
+    [LII_PG_TAKE_LIMITED] = "WITH " WITH_FREE WITH_CLOCK WITH_ROOM WITH_TAKEN WITH_CLAIMED WITH_COUNTED WITH_ASKED
+                            "SELECT *, CASE WHEN $13::bigint > 0 THEN (SELECT slice FROM clock) END FROM paired",
+    /* LII_PG_NEXT_DUE after that take, or NULL. The number of slots that it has found follows, and the time until the
+     * function $6 may start an event, if it has $7 starts in $8 milliseconds. */
+    [LII_PG_AFTER_LIMITED] =
+        "SELECT (" NEXT_DUE "), coalesce(nullif(current_setting('lambdainvoke.n_free', true), ''), '0')::bigint, "
+        "greatest((SELECT max(at) FROM (SELECT at, sum(n) OVER (ORDER BY at DESC) AS n_since FROM @.rate "
+        "WHERE $7::bigint > 0 AND function = $6::bytea) AS r WHERE n_since >= $7::bigint) + $8::bigint - " NOW_MS
+        ", 0)",
+    /* The starts of a rate that has been removed. No period is longer than 366 days. */
+    [LII_PG_FORGET_STARTS] = "DELETE FROM @.rate WHERE at < (SELECT " NOW_MS ") - 367 * 86400000::bigint",
+    /* Turns slots into borrowed credits. */
+    [LII_PG_KEEP_SLOTS] =
+        "UPDATE @.credit c SET lease = 0 FROM unnest($1::bytea[], $2::bigint[], $3::bigint[]) AS k (function, number, lease) "
+        "WHERE c.function = k.function AND c.number = k.number AND c.lease = k.lease AND " IS_SLOT,
+    /* Hosts before version 9 take a slot for a borrowed credit. If one is alive, the host $1 frees those that have ended. */
+    [LII_PG_FREE_SLOTS] =
+        "UPDATE @.credit SET host = 0 WHERE EXISTS (SELECT FROM @.host WHERE version < 9 AND NOT is_gone) "
+        "AND (function, number) IN (SELECT locked.function, locked.number FROM (SELECT function, number, lease FROM @.credit c "
+        "WHERE host = $1::bigint AND " IS_SLOT " AND " HAS_ENDED
+        " OFFSET 0) AS seen, LATERAL (SELECT function, number FROM @.credit "
+        "WHERE function = seen.function AND number = seen.number AND host = $1::bigint AND lease = seen.lease "
+        "FOR UPDATE SKIP LOCKED) AS locked)",
     [LII_PG_VACUUM] = "VACUUM (SKIP_LOCKED, TRUNCATE false) @.event",
     [LII_PG_EXPORT] =
         "SELECT e.key, e.id, e.accepted, e.due % " PARKED

@@ -111,16 +111,23 @@ static const char outcomes[] =
     "    state smallint NOT NULL, condition smallint NOT NULL, reason smallint NOT NULL, starts smallint NOT NULL);\n"
     "CREATE INDEX IF NOT EXISTS failure_id ON @.failure (id);\n";
 
-/* The table failure is written in the same transaction as events. A role without access to it would start, and after
- * its first failed event commit nothing more. */
-static const char failure_grants[] =
-    "DO $$ DECLARE g record; BEGIN\n"
-    "    FOR g IN SELECT a.* FROM pg_class c, aclexplode(coalesce(c.relacl, acldefault('r', c.relowner))) a\n"
-    "        WHERE c.oid = '@.event'::regclass AND a.privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE') LOOP\n"
-    "        EXECUTE format('GRANT %s ON @.failure TO %s', g.privilege_type,\n"
-    "            CASE g.grantee WHEN 0 THEN 'PUBLIC' ELSE g.grantee::regrole::text END);\n"
-    "    END LOOP;\n"
-    "END $$;\n";
+/* Gives a new table the privileges of the table event. It is written in the same transactions, so a role without access to
+ * it would start, and later commit nothing more. */
+#define GRANT_AS_EVENT(table) \
+    "DO $$ DECLARE g record; BEGIN\n" \
+    "    FOR g IN SELECT a.* FROM pg_class c, aclexplode(coalesce(c.relacl, acldefault('r', c.relowner))) a\n" \
+    "        WHERE c.oid = '@.event'::regclass AND a.privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE') LOOP\n" \
+    "        EXECUTE format('GRANT %s ON @." table " TO %s', g.privilege_type,\n" \
+    "            CASE g.grantee WHEN 0 THEN 'PUBLIC' ELSE g.grantee::regrole::text END);\n" \
+    "    END LOOP;\n" \
+    "END $$;\n"
+
+/* limits.c describes these. */
+static const char limits_in_takes[] =
+    "ALTER TABLE @.credit ADD COLUMN IF NOT EXISTS lease bigint NOT NULL DEFAULT 0,\n"
+    "    ADD COLUMN IF NOT EXISTS event bigint NOT NULL DEFAULT 0;\n"
+    "CREATE TABLE IF NOT EXISTS @.rate (function bytea NOT NULL, slice bigint NOT NULL, at bigint NOT NULL, n bigint NOT NULL,\n"
+    "    PRIMARY KEY (function, slice)) WITH (fillfactor = 50);\n";
 
 /* Takes the place of guard_change() for a write that may overwrite. A host skips the changes that are marked as its own.
  * If the write overwrites a change that the host may be applying at this moment, it stays unmarked and is read again. */
@@ -252,7 +259,7 @@ static const struct {
     { 4, lii_pg_sql_submit },
     { 4, "UPDATE @.meta SET version = 4 WHERE version < 4;\n" },
     { 5, outcomes },
-    { 5, failure_grants },
+    { 5, GRANT_AS_EVENT("failure") },
     { 5, lii_pg_sql_submit_unique },
     { 5, mark_writer },
     { 5, "UPDATE @.meta SET version = 5 WHERE version < 5;\n" },
@@ -270,6 +277,9 @@ static const struct {
     { 8, secure_definers },
     { 8, lii_pg_sql_submit_replacing },
     { 8, "UPDATE @.meta SET version = 8 WHERE version < 8;\n" },
+    { 9, limits_in_takes },
+    { 9, GRANT_AS_EVENT("rate") },
+    { 9, "UPDATE @.meta SET version = 9 WHERE version < 9;\n" },
     { 0, failed_index } /* it locks another table, so try_repair creates it */
 };
 enum { TABLES = sizeof tables / sizeof tables[0] };

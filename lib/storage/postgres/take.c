@@ -15,7 +15,7 @@ uint32_t lii_pg_sum(const lii_pg *q, const li_id *id, const char *payload, uint3
 
 /* ---- rows become events */
 
-/* The row has EVENT_COLUMNS, and after LII_PG_TAKE also the successor. */
+/* The row has EVENT_COLUMNS, and after LII_PG_TAKE also the successor. LII_PG_TAKE_LIMITED adds three more. */
 static lii_pg_event *read_event(lii_pg *q, const PGresult *result, int row, uint32_t lane, uint64_t lease)
 {
     li_slice payload = lii_pg_bytes(result, row, 10);
@@ -34,6 +34,10 @@ static lii_pg_event *read_event(lii_pg *q, const PGresult *result, int row, uint
     e->row_due = lii_pg_number(result, row, 3);
     e->is_marked = (uint8_t)lii_pg_number(result, row, 13);
     e->has_successor = PQnfields(result) > 14 && !PQgetisnull(result, row, 14);
+    if (PQnfields(result) > 17) {
+        e->credit = PQgetisnull(result, row, 16) ? 0 : (uint32_t)lii_pg_number(result, row, 16);
+        e->slice = PQgetisnull(result, row, 17) ? 0 : lii_pg_number(result, row, 17);
+    }
     h->due_ms = lii_pg_from_db(q, e->row_due);
     h->starts = (uint8_t)lii_pg_number(result, row, 4);
     h->function_failures = (uint8_t)lii_pg_number(result, row, 5);

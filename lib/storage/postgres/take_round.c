@@ -6,6 +6,8 @@
 #include "storage/postgres/postgres.h"
 
 enum { MAX_EVENTS = 256, MAX_LANES = 16 }; /* of a round */
+enum { MAX_CALLS = 1 + 3 * MAX_LANES };
+enum { DURABLE_PERIOD_MS = 5000 }; /* a shorter rate's period is over before a crashed database is back */
 enum { FROM_START_MS = 1000, REST_FACTOR = 4, REST_MOST_MS = 5000 };
 
 /* A call of take, on its thread's stack. */
@@ -17,6 +19,7 @@ typedef struct lii_pg_taker {
     uint64_t until_ms;
     size_t max;
     li_lease *leases;
+    lii_take_limits *limits; /* NULL: none */
     size_t n;
     li_status status;
     int is_early; /* it also wants events that are not due yet, as a purge does */
@@ -35,6 +38,8 @@ typedef struct lane_query {
     uint64_t began_ms; /* monotonic */
     lii_pg_event **events;
     size_t n_events;
+    lii_pg_limited limited; /* if its takers have limits */
+    size_t first_call;
 } lane_query;
 
 typedef struct take_round {
@@ -61,6 +66,19 @@ static int is_known_empty(const lii_pg *q, const lii_pg_lane *lane, uint64_t now
     return lane->id == 0 || (atomic_load(&q->is_threaded) && lane->is_due_known && now_ms < lane->next_due);
 }
 
+/* All takers of a query get the margin of the first. */
+static int has_same_limits(const lii_take_limits *a, const lii_take_limits *b)
+{
+    if (!a || !b)
+        return a == b;
+    return a->slots == b->slots && a->starts == b->starts && a->period_ms == b->period_ms;
+}
+
+static int may_share_query(const lii_pg_taker *a, const lii_pg_taker *b)
+{
+    return !a->is_early && !b->is_early && has_same_limits(a->limits, b->limits);
+}
+
 /* Returns NULL if the taker has to wait for another round. */
 static lane_query *query_for(take_round *r, const lii_pg_taker *taker)
 {
@@ -70,7 +88,7 @@ static lane_query *query_for(take_round *r, const lii_pg_taker *taker)
         lane_query *query = &r->queries[i];
 
         if (query->first->lane == taker->lane)
-            return taker->is_early || query->first->is_early ? NULL : query;
+            return may_share_query(taker, query->first) ? query : NULL;
     }
     return r->n_queries < MAX_LANES ? &r->queries[r->n_queries++] : NULL;
 }
@@ -106,7 +124,7 @@ static int begins_at_start(const lii_pg *q, const lii_pg_lane *lane, uint64_t cl
     return lane->may_have_earlier || clock_ms - lane->from_start_ms >= FROM_START_MS;
 }
 
-static void begin_query_locked(lii_pg *q, lane_query *query)
+static li_status begin_query_locked(lii_pg *q, lane_query *query)
 {
     lii_pg_lane *lane = &q->locked.lanes[query->first->lane];
     uint64_t clock_ms = lii_pg_clock_ms();
@@ -126,11 +144,17 @@ static void begin_query_locked(lii_pg *q, lane_query *query)
     lane->due_before_take = lane->is_due_known ? lane->next_due : UINT64_MAX;
     lane->is_due_known = 1;
     lane->next_due = UINT64_MAX; /* a put during the round lowers it */
+    if (!query->first->limits)
+        return LI_OK;
+    query->limited.limits = *query->first->limits;
+    return lii_pg_limits_begin_locked(q, lane, &query->limited);
 }
 
-static void plan_locked(lii_pg *q, take_round *r)
+/* Returns LI_E_BUSY if the round has no lease, because it has no query or this host may count as dead. */
+static li_status plan_locked(lii_pg *q, take_round *r)
 {
     lii_pg_taker *taker = q->locked.takers.first;
+    li_status status = LI_OK;
 
     q->locked.takers.first = NULL;
     q->locked.takers.last = NULL;
@@ -140,19 +164,27 @@ static void plan_locked(lii_pg *q, take_round *r)
             LII_LIST_ADD(q->locked.takers.first, q->locked.takers.last, taker);
     }
     for (size_t i = 0; i < r->n_queries; i++)
-        begin_query_locked(q, &r->queries[i]);
+        if (begin_query_locked(q, &r->queries[i]) != LI_OK)
+            status = LI_E_NOMEM;
+    if (status != LI_OK)
+        return status;
     if (r->n_queries > 0)
         r->lease = lii_pg_new_lease_locked(q);
+    return r->lease != 0 ? LI_OK : LI_E_BUSY;
 }
 
 /* ---- asking the database */
 
-static void write_calls(lii_pg *q, const lane_query *query, uint64_t lease, const lii_buf free_rows[2],
-                        lii_pg_call calls[2])
+/* Returns the number of calls. */
+static size_t write_calls(lii_pg *q, const lane_query *query, uint64_t lease, const lii_buf free_rows[2],
+                          lii_pg_call calls[3])
 {
-    lii_pg_call *take = &calls[0];
-    lii_pg_call *next_due = &calls[1];
+    size_t n_before = query->limited.is_prepared ? 1 : 0;
+    lii_pg_call *take = &calls[n_before];
+    lii_pg_call *next_due = take + 1;
 
+    if (query->limited.is_prepared)
+        lii_pg_limits_prepare_call(&query->limited, &calls[0]);
     lii_pg_call_init(take, LII_PG_TAKE);
     lii_pg_add_number(take, lease);
     lii_pg_add_number(take, query->id);
@@ -170,14 +202,20 @@ static void write_calls(lii_pg *q, const lane_query *query, uint64_t lease, cons
     lii_pg_add_number(next_due, query->from_key);
     lii_pg_add_array(next_due, &free_rows[0]);
     lii_pg_add_array(next_due, &free_rows[1]);
+    if (query->first->limits)
+        lii_pg_limits_extend_calls(&query->limited, take, next_due);
+    return n_before + 2;
 }
 
-static li_status read_results(lii_pg *q, take_round *r, lane_query *query, PGresult *const results[2])
+static li_status read_results(lii_pg *q, take_round *r, lane_query *query, PGresult *const *results)
 {
+    const PGresult *prepared = query->limited.is_prepared ? *results++ : NULL;
     li_status status;
 
+    if (query->first->limits)
+        lii_pg_limits_read(&query->limited, prepared, results[1]);
     query->next_due = UINT64_MAX;
-    if (PQntuples(results[1]) > 0)
+    if (PQntuples(results[1]) > 0 && !PQgetisnull(results[1], 0, 0))
         query->next_due = lii_pg_from_db(q, lii_pg_number(results[1], 0, 0));
     query->events = r->events + r->n_events;
     status = lii_pg_read_events(q, results[0], query->first->lane, r->lease, query->events, &query->n_events);
@@ -185,22 +223,33 @@ static li_status read_results(lii_pg *q, take_round *r, lane_query *query, PGres
     return status;
 }
 
+/* A crash of the database may lose leases, but not the starts of a rate whose period outlasts the restart. */
+static int must_be_durable(const take_round *r)
+{
+    for (size_t i = 0; i < r->n_queries; i++)
+        if (r->queries[i].limited.limits.period_ms > DURABLE_PERIOD_MS)
+            return 1;
+    return 0;
+}
+
 /* All events of a round have the same lease, so after an error none of them is handed out. */
 static li_status ask_for_events(lii_pg *q, take_round *r, li_error *err)
 {
-    size_t n_calls = 1 + 2 * r->n_queries;
-    lii_pg_call calls[1 + 2 * MAX_LANES];
-    PGresult *results[1 + 2 * MAX_LANES];
+    size_t n_calls = 1;
+    lii_pg_call calls[MAX_CALLS];
+    PGresult *results[MAX_CALLS];
     lii_buf free_rows[2];
     li_status status;
 
     lii_pg_begin_free(q, free_rows);
-    lii_pg_call_init(&calls[0], LII_PG_QUICKLY);
-    for (size_t i = 0; i < r->n_queries; i++)
-        write_calls(q, &r->queries[i], r->lease, free_rows, &calls[1 + 2 * i]);
+    lii_pg_call_init(&calls[0], must_be_durable(r) ? LII_PG_OPTIONS : LII_PG_QUICKLY);
+    for (size_t i = 0; i < r->n_queries; i++) {
+        r->queries[i].first_call = n_calls;
+        n_calls += write_calls(q, &r->queries[i], r->lease, free_rows, &calls[n_calls]);
+    }
     status = lii_pg_ask(q, &q->take, calls, n_calls, results, err);
     for (size_t i = 0; i < r->n_queries && status == LI_OK; i++)
-        status = read_results(q, r, &r->queries[i], &results[1 + 2 * i]);
+        status = read_results(q, r, &r->queries[i], &results[r->queries[i].first_call]);
     lii_pg_clear(results, n_calls);
     lii_pg_end_free(free_rows);
     if (status == LI_OK)
@@ -256,15 +305,19 @@ static void hand_out_locked(lii_pg *q, const lane_query *query)
         at += n;
         if (status == LI_OK)
             taker->n = n;
+        if (taker->limits)
+            *taker->limits = query->limited.limits;
         finish_locked(taker, status);
     }
 }
 
-static void end_query_locked(lii_pg *q, const lane_query *query, li_status status)
+static void end_query_locked(lii_pg *q, lane_query *query, li_status status)
 {
     lii_pg_lane *lane = &q->locked.lanes[query->first->lane];
 
     lane->due_before_take = UINT64_MAX;
+    if (query->first->limits)
+        lii_pg_limits_end_locked(q, lane, &query->limited, query->max, query->n_events, status);
     if (status == LI_OK) {
         advance_lane(lane, query);
         plan_rest(lane, query);
@@ -282,14 +335,14 @@ static void end_query_locked(lii_pg *q, const lane_query *query, li_status statu
 static void lead_round_locked(lii_pg *q)
 {
     take_round r = { 0 };
-    li_status status = LI_E_BUSY; /* without a lease, because this host may count as dead */
+    li_status status;
 
     q->locked.takers.has_leader = 1;
     pthread_mutex_unlock(&q->lock);
     pthread_mutex_lock(&q->take.lock);
     pthread_mutex_lock(&q->lock);
-    plan_locked(q, &r);
-    if (r.lease != 0) {
+    status = plan_locked(q, &r);
+    if (status == LI_OK) {
         li_error err = LI_ERROR_INIT;
 
         pthread_mutex_unlock(&q->lock);
@@ -326,7 +379,9 @@ li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t unt
                       size_t *n)
 {
     lii_pg *q = self;
-    lii_pg_taker taker = { .lane = number, .now_ms = now_ms, .until_ms = until_ms };
+    lii_pg_taker taker = {
+        .lane = number, .now_ms = now_ms, .until_ms = until_ms, .limits = lii_pg_limits_of_thread()
+    };
     li_status status = LI_OK;
 
     *n = 0;

@@ -58,6 +58,9 @@ void lii_pg_forget_old_rows(lii_pg *q)
     lii_pg_call_init(&call, LII_PG_FORGET_CHANGES);
     lii_pg_ask_keep(q, &call, &result, NULL);
     lii_pg_clear(&result, 1);
+    lii_pg_call_init(&call, LII_PG_FORGET_STARTS);
+    lii_pg_ask_keep(q, &call, &result, NULL);
+    lii_pg_clear(&result, 1);
     lii_pg_call_init(&call, LII_PG_FORGET_BATCHES);
     lii_pg_ask_keep(q, &call, &result, NULL);
     lii_pg_clear(&result, 1);

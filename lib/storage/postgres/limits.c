@@ -1,0 +1,276 @@
+/* limits.c - checks a function's concurrency limit and rate for all hosts inside the take, so that they need no commit of
+ * their own. take_round.c calls it for each query that has limits.
+ *
+ * A slot is a row of `credit` that has the key and the lease of an event. It is free again when that lease has ended, so an
+ * ack writes nothing more. Synchronous calls, mappings and hosts of release 0.9 borrow the same rows (credit.c), so one limit
+ * holds for all of them. A host tells its takes which of its own slots have ended, because their acks may not be committed yet.
+ *
+ * A slice is a row of `rate` that counts the starts in a 64th of the period, as if all were at the time of the last. One host at
+ * a time changes a function's slices. Another does not wait for it, but tries again soon. */
+#include <stdio.h>
+#include <string.h>
+
+#include "storage/postgres/postgres.h"
+
+enum { FIRST_ROWS = 16 }; /* of credits; they double as they are needed, because a limit may be large */
+enum { LOCKED_OUT_MS = 2 };
+
+static _Thread_local lii_take_limits *limits_of_thread;
+
+void lii_pg_limit_takes(lii_take_limits *limits)
+{
+    limits_of_thread = limits;
+}
+
+lii_take_limits *lii_pg_limits_of_thread(void)
+{
+    return limits_of_thread;
+}
+
+li_slice lii_pg_function_of(const lii_pg_lane *lane)
+{
+    const char *colon = memchr(lane->name, ':', lane->name_len);
+
+    return lii_piece(lane->name, colon ? (size_t)(colon - lane->name) : lane->name_len);
+}
+
+/* All lanes of a function have the same slots. NULL: out of memory. */
+static lii_pg_limits *get_limits_locked(lii_pg *q, lii_pg_lane *lane)
+{
+    li_slice function = lii_pg_function_of(lane);
+
+    if (!lane->limits)
+        lane->limits = lii_table_get(&q->locked.limits, function.ptr, function.len);
+    if (lane->limits || lii_table_reserve(&q->locked.limits, 1) != LI_OK)
+        return lane->limits;
+    lane->limits = lii_zalloc(&q->allocator, sizeof *lane->limits);
+    if (lane->limits)
+        lii_table_put(&q->locked.limits, function.ptr, function.len, lane->limits, NULL);
+    return lane->limits;
+}
+
+void lii_pg_limits_free(lii_pg *q)
+{
+    const lii_table_slot *slot;
+
+    for (size_t at = 0; (slot = lii_table_next(&q->locked.limits, &at)) != NULL; at++)
+        lii_free(&q->allocator, ((lii_pg_limits *)slot->value)->ended);
+    lii_table_free_values(&q->locked.limits);
+}
+
+/* ---- a query */
+
+static li_status make_room_for_credits(lii_pg *q, lii_pg_limits *known, uint32_t n)
+{
+    uint64_t *ended;
+
+    if (n <= known->n_credits)
+        return LI_OK;
+    ended = lii_realloc(&q->allocator, known->ended, n * sizeof *ended);
+    if (!ended)
+        return LI_E_NOMEM;
+    memset(ended + known->n_credits, 0, (n - known->n_credits) * sizeof *ended);
+    known->ended = ended;
+    known->n_credits = n;
+    return LI_OK;
+}
+
+static uint32_t at_most(uint64_t n, uint64_t limit)
+{
+    return (uint32_t)(n < limit ? n : limit);
+}
+
+/* A new connection may lead to a restored database, which lacks the rows. */
+li_status lii_pg_limits_begin_locked(lii_pg *q, lii_pg_lane *lane, lii_pg_limited *l)
+{
+    lii_pg_limits *known = get_limits_locked(q, lane);
+    li_slice function = lii_pg_function_of(lane);
+
+    lii_buf_init(&l->ended, &q->allocator);
+    if (!known)
+        return LI_E_NOMEM;
+    if (known->n_opened != q->take.n_opened)
+        known->n_rows = 0;
+    l->function = function.ptr;
+    l->function_len = function.len;
+    l->n_rows = at_most(known->n_credits > FIRST_ROWS ? known->n_credits : FIRST_ROWS, l->limits.slots);
+    if (make_room_for_credits(q, known, l->n_rows) != LI_OK)
+        return LI_E_NOMEM;
+    l->has_rows = known->n_rows >= l->n_rows;
+    l->is_prepared = l->limits.starts > 0 || !l->has_rows;
+    l->n_opened = q->take.n_opened;
+    l->has_lock = 1;
+    l->unused_slice = known->unused_slice;
+    l->n_unused = known->n_unused;
+    known->n_unused = 0;
+    lii_pg_array_begin(&l->ended, LII_PG_INT8);
+    for (uint32_t i = 0; i < l->n_rows; i++)
+        lii_pg_array_add_number(&l->ended, known->ended[i]);
+    return l->ended.status;
+}
+
+void lii_pg_limits_prepare_call(const lii_pg_limited *l, lii_pg_call *call)
+{
+    lii_pg_call_init(call, LII_PG_PREPARE_LIMITS);
+    lii_pg_add_bytes(call, l->function, l->function_len);
+    lii_pg_add_number(call, l->has_rows ? 0 : l->n_rows);
+    lii_pg_add_number(call, l->limits.period_ms);
+    lii_pg_add_number(call, l->n_unused > 0 ? l->unused_slice : 0);
+    lii_pg_add_number(call, l->n_unused);
+}
+
+/* Turns LII_PG_TAKE and LII_PG_NEXT_DUE into their forms with limits. */
+void lii_pg_limits_extend_calls(const lii_pg_limited *l, lii_pg_call *take, lii_pg_call *next_due)
+{
+    take->sql = LII_PG_TAKE_LIMITED;
+    lii_pg_add_bytes(take, l->function, l->function_len);
+    lii_pg_add_number(take, l->n_rows);
+    lii_pg_add_array(take, &l->ended);
+    lii_pg_add_number(take, l->limits.starts);
+    lii_pg_add_number(take, l->limits.period_ms);
+    lii_pg_add_number(take, l->limits.margin_ms);
+
+    next_due->sql = LII_PG_AFTER_LIMITED;
+    lii_pg_add_bytes(next_due, l->function, l->function_len);
+    lii_pg_add_number(next_due, l->limits.starts);
+    lii_pg_add_number(next_due, l->limits.period_ms);
+}
+
+void lii_pg_limits_read(lii_pg_limited *l, const PGresult *prepared, const PGresult *after)
+{
+    l->has_lock = !prepared || lii_pg_number(prepared, 0, 0) != 0;
+    l->n_free = lii_pg_number(after, 0, 1);
+    l->limits.rate_ms = lii_pg_number(after, 0, 2);
+}
+
+/* Only the starts of one slice are given back at a time. To forget the others is safe. */
+static void note_unused_starts(lii_pg_limits *known, uint64_t slice, uint64_t n)
+{
+    if (known->unused_slice != slice)
+        known->n_unused = 0;
+    known->unused_slice = slice;
+    known->n_unused += n;
+}
+
+/* If the rows run out before the limit, the next take has more of them. */
+void lii_pg_limits_end_locked(lii_pg *q, lii_pg_lane *lane, lii_pg_limited *l, size_t n_wanted, size_t n_taken,
+                              li_status status)
+{
+    lii_pg_limits *known = lane->limits;
+    int has_run_out = l->limits.slots > 0 && n_taken < n_wanted && n_taken == l->n_free;
+
+    lii_buf_fini(&l->ended);
+    if (status != LI_OK)
+        return;
+    if (l->limits.slots > 0)
+        q->locked.has_had_slots = 1;
+    if (!l->has_lock) {
+        if (l->n_unused > 0)
+            note_unused_starts(known, l->unused_slice, l->n_unused);
+        if (l->limits.starts > 0 && l->limits.rate_ms == 0)
+            l->limits.rate_ms = LOCKED_OUT_MS;
+        l->limits.lacks_slot = l->limits.starts == 0 && has_run_out;
+        return;
+    }
+    if (!l->has_rows)
+        known->n_rows = l->n_rows;
+    known->n_opened = l->n_opened;
+    if (!has_run_out)
+        return;
+    l->limits.lacks_slot = l->n_rows == l->limits.slots ||
+                           make_room_for_credits(q, known, at_most(2 * (uint64_t)l->n_rows, l->limits.slots)) != LI_OK;
+}
+
+/* ---- the end of an event's attempt */
+
+void lii_pg_limits_end_attempt_locked(lii_pg *q, lii_pg_event *e, int is_still_running)
+{
+    if (e->credit == 0 || e->keeps_credit)
+        return;
+    if (is_still_running) {
+        e->keeps_credit = 1;
+        return;
+    }
+    q->locked.lanes[e->header.lane].limits->ended[e->credit - 1] = e->lease;
+    e->credit = 0;
+}
+
+void lii_pg_limits_end_lease_locked(lii_pg *q, lii_pg_event *e)
+{
+    lii_pg_limits_end_attempt_locked(q, e, 0);
+    if (e->slice != 0 && !e->is_started)
+        note_unused_starts(q->locked.lanes[e->header.lane].limits, e->slice, 1);
+    e->slice = 0;
+}
+
+/* No take of this host follows that could give the unused starts back. After an error they stay counted, which is safe. */
+void lii_pg_limits_close(lii_pg *q)
+{
+    const lii_table_slot *slot;
+    li_status status = LI_OK;
+
+    pthread_mutex_lock(&q->take.lock);
+    pthread_mutex_lock(&q->lock);
+    for (size_t at = 0; status == LI_OK && (slot = lii_table_next(&q->locked.limits, &at)) != NULL; at++) {
+        lii_pg_limits *known = slot->value;
+        lii_pg_limited unused = { .function = slot->key,
+                                  .function_len = slot->key_len,
+                                  .unused_slice = known->unused_slice,
+                                  .n_unused = known->n_unused };
+        PGresult *result;
+        lii_pg_call call;
+
+        if (known->n_unused == 0)
+            continue;
+        known->n_unused = 0;
+        pthread_mutex_unlock(&q->lock);
+        lii_pg_limits_prepare_call(&unused, &call);
+        status = lii_pg_ask(q, &q->take, &call, 1, &result, NULL);
+        lii_pg_clear(&result, 1);
+        pthread_mutex_lock(&q->lock);
+    }
+    pthread_mutex_unlock(&q->lock);
+    pthread_mutex_unlock(&q->take.lock);
+}
+
+/* ---- upkeep */
+
+/* Returns 0 if no function from the place *at on has kept a credit. */
+static int find_kept_credit(lii_pg *q, size_t *at, char function[LII_PG_FUNCTION_SIZE])
+{
+    const lii_table_slot *slot;
+
+    pthread_mutex_lock(&q->lock);
+    while ((slot = lii_table_next(&q->locked.limits, at)) != NULL && !((lii_pg_limits *)slot->value)->has_kept_credit)
+        ++*at;
+    if (slot) {
+        snprintf(function, LII_PG_FUNCTION_SIZE, "%.*s", (int)slot->key_len, slot->key);
+        ((lii_pg_limits *)slot->value)->has_kept_credit = 0;
+    }
+    pthread_mutex_unlock(&q->lock);
+    return slot != NULL;
+}
+
+/* The commit that keeps a credit does not tell credit.c itself, because that may be waiting for the database. */
+void lii_pg_limits_tend(lii_pg *q)
+{
+    char function[LII_PG_FUNCTION_SIZE];
+    size_t at = 0;
+    PGresult *result;
+    lii_pg_call call;
+    uint64_t host;
+
+    pthread_mutex_lock(&q->lock);
+    host = q->locked.has_had_slots ? q->locked.id : 0;
+    pthread_mutex_unlock(&q->lock);
+    if (host == 0)
+        return;
+    while (find_kept_credit(q, &at, function))
+        lii_pg_doubt_credits(q, function);
+    if (!atomic_load(&q->has_peers))
+        return;
+    lii_pg_call_init(&call, LII_PG_FREE_SLOTS);
+    lii_pg_add_number(&call, host);
+    lii_pg_ask_keep(q, &call, &result, NULL);
+    lii_pg_clear(&result, 1);
+}
