@@ -336,8 +336,8 @@ class engine
         internal::checked(li_jobs_set_priority, get(), physical(name).c_str(), level);
     }
 
-    /* Starts at most so many of a function's jobs in any period, or any number after lambdainvoke::unlimited. It applies
-     * to this process, and is not stored. */
+    /* Starts at most so many of a function's jobs in any period, or any number after lambdainvoke::unlimited. It is stored
+     * like a limit, and holds for all processes. A consumer's rate belongs to its process. */
     void rate_limit(const std::string &name, int64_t starts, std::chrono::milliseconds period)
     {
         internal::checked(li_jobs_set_rate_limit, get(), physical(name).c_str(), starts,

@@ -60,11 +60,13 @@ LI_API li_status li_jobs_register_poll(li_engine *engine, const char *name, uint
 LI_API li_status li_jobs_set_priority(li_engine *engine, const char *name, int32_t priority, li_error *err);
 
 /* Start at most n of a function's jobs in any period_ms. Retries and a consumer's records count too, but synchronous
- * calls and the batches of mappings do not.
- * The other jobs wait without using an attempt. The limit belongs to this process, and is not stored.
+ * calls and the batches of mappings do not. The other jobs wait without using an attempt.
+ * The rate is stored under the rules for wiring, as with li_function_set_option, and holds for all processes and across
+ * restarts. Starts that are close together may count as the last of them, and a kill may count some that have not happened.
+ * A consumer's rate belongs to its process, and is not stored. A custom shared queue gives each process the whole rate.
  *   n          1 to 1,000,000, or LI_UNLIMITED to remove the limit. The engine keeps 8 bytes for each
  *   period_ms  from 1 millisecond to 366 days
- * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION a range, or a qualified name; LI_E_NOMEM. Threads: any. */
+ * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION a range, or a qualified name; LI_E_NOMEM; those of the store. Threads: any. */
 LI_API li_status li_jobs_set_rate_limit(li_engine *engine, const char *name, int64_t n, uint64_t period_ms,
                                         li_error *err);
 

@@ -312,7 +312,7 @@ static li_status open_backends(li_engine *engine, int seed_is_ours, li_error *er
     if (status == LI_OK)
         status = lii_backend_failed(err, engine->queue_ops.open(engine->queue, &engine->queue_host, err), "the queue's open");
     if (status == LI_OK) {
-        status = lii_messages_restore(engine, err);
+        status = lii_timed_rows_restore(engine, err);
         if (status == LI_OK)
             status = lii_queue_recover(engine, err);
         if (status != LI_OK)
@@ -562,6 +562,7 @@ static void take_apart(li_engine *engine)
     drop_waiting(engine);
     lii_unsettled_free(engine);
     lii_outcomes_save(engine);
+    lii_rates_store_exactly(engine);
     queue = engine->queue_ops;
     retry = engine->retry_ops;
     metrics = engine->metrics_ops;

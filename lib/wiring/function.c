@@ -1,6 +1,8 @@
 /* function.c - the calls of lambdainvoke/wiring.h that give a function its handler and its settings. */
 #include <stdlib.h>
 
+#include <lambdainvoke/jobs.h>
+
 #include "base/format/variables.h"
 #include "base/utf8.h"
 #include "wiring/wiring.h"
@@ -253,6 +255,18 @@ li_status li_function_set_option(li_engine *engine, const char *function, int32_
     if (status == LI_OK)
         lii_advise_on_option(engine, &option);
     return lii_function_note_wiring(engine, function, status);
+}
+
+li_status li_jobs_set_rate_limit(li_engine *engine, const char *name, int64_t n, uint64_t period_ms, li_error *err)
+{
+    lii_option option = { .which = LII_OPTION_RATE, .number = n, .cap = n == LI_UNLIMITED ? 0 : (int64_t)period_ms };
+    li_status status = lii_rate_check(engine, name, n, period_ms, &option.function, err);
+
+    if (status == LI_OK && !option.function)
+        return lii_rate_put(engine, name, n, period_ms, err);
+    if (status == LI_OK)
+        status = lii_options_declare(engine, &option, 1, NULL, err);
+    return lii_function_note_wiring(engine, name, status);
 }
 
 li_status li_function_configure(li_engine *engine, const char *function, const li_event_config *config, li_error *err)

@@ -11,7 +11,7 @@ const char *const lii_option_names[LII_OPTION_COUNT] = {
     [LI_OPTION_RETRIES] = "retries",       [LI_OPTION_MAX_AGE_S] = "max_age",
     [LI_OPTION_ON_SUCCESS] = "on_success", [LI_OPTION_ON_FAILURE] = "on_failure",
     [LII_OPTION_BACKOFF] = "backoff",      [LII_OPTION_JITTER] = "jitter",
-    [LII_OPTION_VARIABLE] = "variable",
+    [LII_OPTION_VARIABLE] = "variable",    [LII_OPTION_RATE] = "rate",
 };
 
 static int is_of_event_config(int32_t which)
@@ -229,6 +229,16 @@ static li_status write_function_option(li_engine *engine, const lii_option *opti
     return li_function_update(engine, &spec, LI_FUNCTION_SET_DEAD_LETTER, err);
 }
 
+static int64_t read_rate_option(li_engine *engine, const lii_option *option)
+{
+    lii_option value = { 0 };
+    uint64_t period_ms;
+
+    lii_rate_get(engine, option->function, &value.number, &period_ms);
+    value.cap = (int64_t)period_ms;
+    return lii_option_checksum(&value);
+}
+
 /* ---- any option */
 
 li_status lii_option_read(li_engine *engine, const lii_option *option, int64_t *checksum)
@@ -237,6 +247,8 @@ li_status lii_option_read(li_engine *engine, const lii_option *option, int64_t *
         return read_variable_option(engine, option, checksum);
     if (is_of_event_config(option->which))
         *checksum = read_event_option(engine, option);
+    else if (option->which == LII_OPTION_RATE)
+        *checksum = read_rate_option(engine, option);
     else
         *checksum = read_function_option(engine, option);
     return LI_OK;
@@ -250,6 +262,8 @@ li_status lii_option_write(li_engine *engine, const lii_option *option, li_error
         status = write_variable_option(engine, option, err);
     else if (is_of_event_config(option->which))
         status = write_event_option(engine, option, err);
+    else if (option->which == LII_OPTION_RATE)
+        status = lii_rate_put(engine, option->function, option->number, (uint64_t)option->cap, err);
     else
         status = write_function_option(engine, option, err);
     if (status == LI_OK)
@@ -271,6 +285,8 @@ li_status lii_option_reset(li_engine *engine, const lii_option *option, li_error
         initial.number = baseline.timeout_ms;
     else if (option->which == LI_OPTION_CONCURRENCY)
         initial.number = LI_UNRESERVED;
+    else if (option->which == LII_OPTION_RATE)
+        initial.number = LI_UNLIMITED;
     else if (option->which == LI_OPTION_RECURSION)
         initial.number = LI_RECURSION_TERMINATE;
     else

@@ -39,7 +39,7 @@ typedef struct lii_option {
     int32_t which;        /* LI_OPTION_* or LII_OPTION_* */
     const char *variable; /* the name, for LII_OPTION_VARIABLE */
     int64_t number;       /* the value is this, or text if its ptr is set */
-    int64_t cap;          /* the second number of LII_OPTION_BACKOFF */
+    int64_t cap;          /* the second number of LII_OPTION_BACKOFF, and the period of LII_OPTION_RATE */
     li_slice text;
 } lii_option;
 

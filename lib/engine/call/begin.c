@@ -149,7 +149,8 @@ static li_status begin_sync(call *c, lii_target_ref *target, const char *payload
     lii_env *env = NULL;
     int32_t detail = 0;
     int is_batch = c->loan != NULL;
-    li_status status = lii_env_acquire_named(target->function, target->qualifier, lii_measured(o->tenant), is_batch, &env, &detail);
+    li_status status = lii_env_acquire_named(target->function, target->qualifier, lii_measured(o->tenant),
+                                             is_batch ? LII_FOR_BATCH : LII_FOR_CALL, &env, &detail);
 
     if ((status != LI_OK || (env->code->flags & LI_FUNCTION_DURABLE)) && lii_call_is_execution(target->function, env, o)) {
         if (is_batch && c->loan->write_event)

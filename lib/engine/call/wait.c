@@ -362,7 +362,7 @@ static li_status invoke_found(li_function *function, const char *qualifier, cons
     li_status status;
 
     /* the code can change until an environment is held; its checks are the same but for the raw flag */
-    status = lii_env_acquire_named(function, qualifier, lii_measured(o->tenant), 0, &env, &detail);
+    status = lii_env_acquire_named(function, qualifier, lii_measured(o->tenant), LII_FOR_CALL, &env, &detail);
     if (status == LI_E_NOT_FOUND)
         return lii_call_throttled(function, qualifier, status, detail, err);
     if (status == LI_E_THROTTLED || status == LI_E_NOMEM) {

@@ -11,8 +11,9 @@ uint64_t lii_credit_limit_locked(const li_function *function)
     int64_t limit = function->locked.reserved >= 0
                         ? function->locked.reserved - (int64_t)function->locked.provisioned
                         : LII_CONFIG(engine, account_concurrency) - lii_pool_promised_locked(engine);
+    int borrows = function->locked.reserved >= 0 && engine->queue_ops.borrow && !lii_has_queue_slots_locked(function);
 
-    if (function->locked.reserved >= 0 && engine->queue_ops.borrow && limit > (int64_t)function->locked.lent)
+    if (borrows && limit > (int64_t)function->locked.lent)
         limit = (int64_t)function->locked.lent;
     return limit > 0 ? (uint64_t)limit : 0;
 }
@@ -34,6 +35,7 @@ void lii_credit_give_locked(li_function *function, lii_env *env)
 {
     if (!env->has_credit)
         return;
+    lii_loan_end_locked(env);
     env->has_credit = 0;
     function->locked.credits--;
     if (function->locked.reserved < 0)

@@ -22,6 +22,9 @@
 
 enum { LII_ENV_IDLE = 1, LII_ENV_BUSY = 2, LII_ENV_ABANDONED = 3 };
 
+/* The purposes of lii_env_acquire_named. All but the first can wait for a process. */
+enum { LII_FOR_CALL, LII_FOR_BATCH, LII_FOR_EVENT };
+
 struct lii_env {
     lii_version *version;
     lii_code *code;
@@ -43,6 +46,7 @@ struct lii_env {
     struct lii_env *next_all;
     struct lii_env *prev_all;
     li_function *function;
+    int32_t has_loan;            /* engine.lock: it counts in its function's n_loans */
     int32_t is_initialised;
     int32_t is_abandoned;        /* engine.lock: state is LII_ENV_ABANDONED. The fast paths write state without the lock */
     int32_t is_provisioned;      /* paid for by its version's provisioned concurrency instead of a credit */
@@ -60,8 +64,8 @@ struct lii_env {
 /* ---- pool.c, credits.c, idle.c, life.c: environments and admission */
 
 /* Get an environment with a credit. LI_E_THROTTLED with its detail; LI_E_NOMEM; LI_E_NOT_FOUND: the version is removed.
- * is_patient: the request is an event or a batch, which will be tried again after a throttle. */
-li_status lii_env_acquire_named(li_function *function, const char *qualifier, li_slice tenant, int is_patient, lii_env **env,
+ * purpose: one of LII_FOR_. */
+li_status lii_env_acquire_named(li_function *function, const char *qualifier, li_slice tenant, int purpose, lii_env **env,
                                 int32_t *detail);
 void lii_env_release(lii_env *env);          /* idle again, or retired when its function has changed */
 void lii_env_release_slow(lii_env *env);     /* the same by the lock: to where others see it */
@@ -92,6 +96,11 @@ int lii_fault_throttles(li_function *function);        /* 1: a fault of the plan
 
 /* ---- lend.c: a reservation that engines share by their queue */
 
+/* Whether the queue checks the function's limit when it leases an event. Only the other invocations then borrow. */
+int lii_has_queue_slots_locked(const li_function *function);
+int lii_lacks_loan_locked(const li_function *function);
+void lii_loan_take_locked(lii_env *env); /* if the function has queue slots */
+void lii_loan_end_locked(lii_env *env);  /* if it has one */
 int lii_credits_borrow(li_function *function);         /* 1: there is more than before. Not under a lock */
 uint64_t lii_credits_lend(void *engine, const char *function, uint64_t n);     /* li_queue_host.lend */
 

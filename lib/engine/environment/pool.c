@@ -10,9 +10,20 @@ static int32_t throttle_detail(const li_function *function)
     return function->locked.reserved >= 0 ? LI_DETAIL_RESERVED_CONCURRENCY : LI_DETAIL_ACCOUNT_CONCURRENCY;
 }
 
-static li_status acquire_locked(lii_version *version, li_slice tenant, int is_patient, lii_env **out, int32_t *detail, lii_env **retired)
+static int lacks_loan_locked(const li_function *function, int purpose)
+{
+    return purpose != LII_FOR_EVENT && lii_lacks_loan_locked(function);
+}
+
+static int may_borrow_locked(const li_function *function, int purpose)
+{
+    return !lii_has_queue_slots_locked(function) || lacks_loan_locked(function, purpose);
+}
+
+static li_status acquire_locked(lii_version *version, li_slice tenant, int purpose, lii_env **out, int32_t *detail, lii_env **retired)
 {
     li_function *function = version->function;
+    int is_patient = purpose != LII_FOR_CALL;
     int32_t ignored;             /* why none of the provisioned: what is on demand says why not */
     lii_env *env;
 
@@ -24,7 +35,7 @@ static li_status acquire_locked(lii_version *version, li_slice tenant, int is_pa
     env = lii_rate_has_room_locked(version, 1, &ignored) ? lii_idle_pop_locked(version, LII_POP_PROVISIONED, tenant) : NULL;
     if (!env && !lii_rate_has_room_locked(version, 0, detail))
         return LI_E_THROTTLED;
-    if (!env && lii_credit_limit_locked(function) == 0)
+    if (!env && (lii_credit_limit_locked(function) == 0 || lacks_loan_locked(function, purpose)))
         return LI_E_THROTTLED;
     if (!env)
         env = lii_idle_pop_locked(version, LII_POP_WITH_CREDIT, tenant);
@@ -60,16 +71,19 @@ static li_status acquire_locked(lii_version *version, li_slice tenant, int is_pa
     if (env->process.is_counted)
         lii_process_use_locked(env, is_patient);
     lii_rate_spend_locked(version, env->is_provisioned);
+    if (purpose != LII_FOR_EVENT)
+        lii_loan_take_locked(env);
     env->state = LII_ENV_BUSY;
     env->epoch = atomic_load_explicit(&version->epoch, memory_order_relaxed);
     *out = env;
     return LI_OK;
 }
 
-static li_status acquire_of_version(lii_version *version, li_slice tenant, int is_patient, lii_env **out, int32_t *detail)
+static li_status acquire_of_version(lii_version *version, li_slice tenant, int purpose, lii_env **out, int32_t *detail)
 {
     lii_env *env, *retired = NULL;
     li_status status;
+    int may_borrow;
 
     if (lii_fault_armed(version->engine, LII_FAULTS_ADMISSION) && lii_fault_throttles(version->function)) {
         *detail = LI_DETAIL_ACCOUNT_CONCURRENCY;
@@ -85,16 +99,17 @@ static li_status acquire_of_version(lii_version *version, li_slice tenant, int i
         lii_env_release(env);
     do {
         pthread_mutex_lock(&version->engine->lock);
-        status = acquire_locked(version, tenant, is_patient, out, detail, &retired);
+        status = acquire_locked(version, tenant, purpose, out, detail, &retired);
+        may_borrow = status == LI_E_THROTTLED && *detail != LI_DETAIL_PROCESSES && may_borrow_locked(version->function, purpose);
         pthread_mutex_unlock(&version->engine->lock);
-    } while (status == LI_E_THROTTLED && *detail != LI_DETAIL_PROCESSES && lii_credits_borrow(version->function));
+    } while (may_borrow && lii_credits_borrow(version->function));
     lii_envs_retire_list(retired, LI_RETIRE_SPINDOWN);
     if (status == LI_E_THROTTLED && *detail == LI_DETAIL_PROCESSES)
         lii_process_warn(version->engine, version->function->name);
     return status;
 }
 
-li_status lii_env_acquire_named(li_function *function, const char *qualifier, li_slice tenant, int is_patient, lii_env **out,
+li_status lii_env_acquire_named(li_function *function, const char *qualifier, li_slice tenant, int purpose, lii_env **out,
                                 int32_t *detail)
 {
     lii_version *version = &function->latest;
@@ -104,13 +119,16 @@ li_status lii_env_acquire_named(li_function *function, const char *qualifier, li
         version = lii_version_invoked_locked(function, qualifier, 1);
         pthread_mutex_unlock(&function->engine->lock);
     }
-    return version ? acquire_of_version(version, tenant, is_patient, out, detail) : LI_E_NOT_FOUND;
+    return version ? acquire_of_version(version, tenant, purpose, out, detail) : LI_E_NOT_FOUND;
 }
 
 /* ---- an environment comes back */
 
+/* The fast paths take no loan. */
 static int may_enter_slot(const lii_env *env)
 {
+    if (lii_has_queue_slots_locked(env->function))
+        return 0;
     return !lii_env_is_shared(env) && !env->tenant[0] && !(env->code->flags & LI_FUNCTION_PER_TENANT) && !env->process.is_counted;
 }
 
@@ -123,6 +141,8 @@ void lii_env_release_slow(lii_env *env)
     int goes;
 
     pthread_mutex_lock(&engine->lock);
+    lii_loan_end_locked(env);
+    function->locked.n_releases++;
     goes = env->code != version->locked.code || lii_provisioned_surplus_locked(env);
     if (goes) {
         lii_env_unlink_locked(env);

@@ -200,6 +200,8 @@ LII_COLD void lii_attempt_done(li_invocation *inv)
     uint64_t after_ms = atomic_load(&inv->retry_after_ms);
     int was_stopped = atomic_load(&inv->is_cancelled) && is_superseded(inv);
 
+    if (inv->engine->sharing.ops)
+        lii_shared_limits_end_attempt(inv);
     lii_lane_ran(inv->lane, inv->answer.duration_ns);
     if (inv->header.function_failures == LII_TURNS && inv->engine->turns)
         turn_done(inv, end_ms);
@@ -459,7 +461,8 @@ static LII_COLD int is_delayed(lii_lane *lane, const li_lease *lease, uint64_t n
 }
 
 /* Starts an event, ends it or gives it back. After NO_SLOT, its lane waits. batch is NULL for a suspect. */
-static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, lii_batch *batch, void (*done)(li_invocation *inv))
+static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, lii_batch *batch, lii_counted_start *counted,
+                   void (*done)(li_invocation *inv))
 {
     char version[24];
     li_slice trace = lii_tail_seek(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
@@ -477,14 +480,14 @@ static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, li
         return NOT_STARTED;
     if (lii_fault_armed(lane->engine, LII_FAULTS_EXPLORE) && is_delayed(lane, lease, now_ms))
         return NOT_STARTED;
-    status = lii_env_acquire_named(lane->function, qualifier_of(lane, lease, version), tenant, 1, &env, &detail);
+    status = lii_env_acquire_named(lane->function, qualifier_of(lane, lease, version), tenant, LII_FOR_EVENT, &env, &detail);
     if (status == LI_E_NOT_FOUND && lii_lease_stored_state(lease) == LII_LEASE_EXECUTION) {
         attempt_gone(lane, lease);
         return NOT_STARTED;
     }
     if (status != LI_OK)
         return attempt_refused(lane, lease, status, detail) ? NOT_STARTED : NO_SLOT;
-    if (!lii_rate_count_start(lane->function)) { /* another worker was first since the lane looked */
+    if (!lii_rate_admit(lane, counted)) {
         lii_env_release(env);
         lii_lease_give_back(lane, lease);
         return NO_SLOT;
@@ -494,9 +497,9 @@ static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, li
     return attempt_start(lane, lease, env, now_ms, trace, done);
 }
 
-LII_COLD int lii_attempt_suspect(lii_lane *lane, const li_lease *lease)
+LII_COLD int lii_attempt_suspect(lii_lane *lane, const li_lease *lease, lii_counted_start *counted)
 {
-    return !lii_lease_end_if_over(lane, lease) && attempt(lane, lease, NULL, lii_suspect_done) == STARTED;
+    return !lii_lease_end_if_over(lane, lease) && attempt(lane, lease, NULL, counted, lii_suspect_done) == STARTED;
 }
 
 /* ---- all that a lane took at once */
@@ -550,13 +553,15 @@ void lii_batch_run(lii_batch *batch, int what)
         else if (!has_slots || !lii_batch_goes_on(batch))
             lii_lease_give_back(lane, lease);
         else if (lii_is_suspect(lease))
-            lii_suspect_add(lane, lease);
+            lii_suspect_add(lane, lease, batch->counted);
         else
-            has_slots = attempt(lane, lease, batch, lii_attempt_done) != NO_SLOT;
+            has_slots = attempt(lane, lease, batch, &batch->counted, lii_attempt_done) != NO_SLOT;
         if (batch->at + 1 < batch->n && lii_batch_must_commit(lane->engine, lii_now_ns(lane->engine) - began_ns))
             lii_engine_flush_queue(lane->engine);
     }
     lii_claim_release(batch);
+    if (batch->counted.latest_ns != 0)
+        lii_shared_limits_note_unused(lane->function);
 }
 
 LII_COLD int lii_fault_duplicates(const lii_lane *lane, const li_event_header *header, uint64_t *delay_ms)

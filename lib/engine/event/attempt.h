@@ -12,6 +12,7 @@ struct lii_batch {
     size_t at;                   /* the one that runs */
     struct lii_fast *fast;       /* NULL: not on the fast path */
     size_t n_claimed;            /* claim.c */
+    lii_counted_start counted;   /* of its only event, until that starts */
 };
 
 /* ---- retry.c: an event's failures and age, and whether it is retried */
@@ -90,7 +91,7 @@ static inline int lii_batch_goes_on(const lii_batch *batch)
 }
 
 void lii_batch_run(lii_batch *batch, int what);      /* what: LII_LANE_RUNS, LII_LANE_GONE or LII_LANE_ZERO */
-int lii_attempt_suspect(lii_lane *lane, const li_lease *lease); /* 1: it has started, and lii_suspect_done follows */
+int lii_attempt_suspect(lii_lane *lane, const li_lease *lease, lii_counted_start *counted); /* 1: it has started, and lii_suspect_done follows */
 void lii_batch_give_back(lii_batch *batch);          /* what comes after the one that runs; any thread */
 void lii_attempt_fast(lii_batch *batch);             /* run them from the first on, as far as the fast path goes */
 void lii_attempt_fast_settle(lii_batch *batch);      /* tell what it has done and not told */
@@ -105,7 +106,7 @@ int lii_fault_duplicates(const lii_lane *lane, const li_event_header *header, ui
 /* ---- suspects.c: events that were running when a process died twice */
 
 int lii_is_suspect(const li_lease *lease);
-void lii_suspect_add(lii_lane *lane, const li_lease *lease); /* runs it now or later, or gives it back */
+void lii_suspect_add(lii_lane *lane, const li_lease *lease, lii_counted_start counted); /* runs it now or later, or gives it back */
 void lii_suspect_done(li_invocation *invocation);            /* its on_settled */
 void lii_suspect_overdue(li_invocation *invocation);         /* for any invocation */
 void lii_suspects_free(li_engine *engine);

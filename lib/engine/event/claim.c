@@ -46,6 +46,9 @@ void lii_claim_taken(lii_batch *batch)
     for (size_t i = 0; i < batch->n; i++)
         lii_lease_give_back(lane, &batch->leases[i]);
     batch->n = 0;
+    if (batch->counted.latest_ns != 0)
+        lii_shared_limits_note_unused(lane->function);
+    batch->counted.latest_ns = 0;
 }
 
 void lii_claim_release(lii_batch *batch)

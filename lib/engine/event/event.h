@@ -15,7 +15,8 @@
  *   unsettled.c  repeats the ack or delay that ends a lease, if the queue fails
  *
  * stranded.c ends the events that wait in vain for a deployment.
- * A job queue adds priority.c, rate_limit.c, replace.c, follow.c and cancel.c, and inspect.c shows its jobs.
+ * A job queue adds priority.c, rate_limit.c, rate_starts.c, shared_limits.c, replace.c,
+ * follow.c and cancel.c, and inspect.c shows its jobs.
  *
  * Lanes are guarded by engine.lock, except what is atomic. While an event is leased its worker alone acts for it. Outcomes have a
  * lock of their own. */

@@ -219,6 +219,8 @@ static int lane_look_locked(lii_lane *lane, uint64_t now, size_t *max)
         return n_allowed > n_claimed && lane->claims.n_invitations > 0 ? LII_LANE_CLAIMED : LII_LANE_WAITS;
     }
     *max = batch_size(lane, capacity - n_claimed);
+    if (*max > 1 && lii_has_shared_rate_locked(function))    /* a second event would start late */
+        *max = 1;
     return is_pulled ? LII_LANE_PULLED : LII_LANE_RUNS;
 }
 
@@ -339,16 +341,31 @@ int lii_lane_is_patient(const lii_lane *lane)
 
 /* The end of an invocation wakes the lane. It also looks regularly, because a slot can become free in other ways, such as a raised limit or
  * the end of an invocation in another process. */
-LII_COLD void lii_lane_await_slot(lii_lane *lane)
+LII_COLD void lii_lane_await_slot_locked(lii_lane *lane)
 {
     enum { LOOK_MS = 100 };
-    li_engine *engine = lane->engine;
 
-    pthread_mutex_lock(&engine->lock);
-    lane->blocked_until_ns = lii_now_ns(engine) + LOOK_MS * LI_MS_NS;
+    lane->blocked_until_ns = lii_now_ns(lane->engine) + LOOK_MS * LI_MS_NS;
     lii_lane_arm_locked(lane, lane->blocked_until_ns);
     lii_lane_block_locked(lane);
-    pthread_mutex_unlock(&engine->lock);
+}
+
+LII_COLD void lii_lane_await_slot(lii_lane *lane)
+{
+    pthread_mutex_lock(&lane->engine->lock);
+    lii_lane_await_slot_locked(lane);
+    pthread_mutex_unlock(&lane->engine->lock);
+}
+
+/* Returns 1 if the function's events have more concurrency than before. */
+static LII_COLD int borrow_for_events(li_function *function)
+{
+    int has_queue_slots;
+
+    pthread_mutex_lock(&function->engine->lock);
+    has_queue_slots = lii_has_queue_slots_locked(function);
+    pthread_mutex_unlock(&function->engine->lock);
+    return !has_queue_slots && lii_credits_borrow(function);
 }
 
 static LII_COLD void turn_without_slot(lii_lane *lane, uint64_t now_ms)
@@ -357,7 +374,7 @@ static LII_COLD void turn_without_slot(lii_lane *lane, uint64_t now_ms)
     int is_patient = lii_lane_is_patient(lane);
     uint64_t due_ms = is_patient ? lii_call_next_due(engine, lane->number) : now_ms;
 
-    if (due_ms > now_ms || lii_credits_borrow(lane->function)) {
+    if (due_ms > now_ms || borrow_for_events(lane->function)) {
         lii_lane_arm_again(lane, LI_OK, due_ms > now_ms ? due_ms : now_ms);
         return;
     }
@@ -396,12 +413,16 @@ static LII_COLD void update_offer_locked(lii_lane *lane, uint64_t due_ms)
     }
 }
 
-/* Fills the batch, which stays empty after an error. */
+/* Fills the batch, which stays empty after an error. Only a batch that is going to start has a claim, and needs limits. */
 static li_status take_batch(lii_batch *batch, li_lease *leases, uint64_t now_ms, size_t max)
 {
     lii_lane *lane = batch->lane;
-    li_status status = lii_queue_take(lane->engine, lane->number, now_ms, lease_end(lane, now_ms), max, leases, &batch->n);
+    li_status status;
 
+    if (batch->n_claimed > 0)
+        status = lii_shared_limits_take(batch, now_ms, lease_end(lane, now_ms), max, leases);
+    else
+        status = lii_queue_take(lane->engine, lane->number, now_ms, lease_end(lane, now_ms), max, leases, &batch->n);
     if (status != LI_OK)
         batch->n = 0;
     if (batch->n_claimed > 0)
@@ -504,7 +525,7 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold, int *is_
         return 0;
     }
     if (what == LII_LANE_CLAIMED) {
-        if (lii_credits_borrow(lane->function))
+        if (borrow_for_events(lane->function))
             lii_lane_arm_again(lane, LI_OK, now_ms);
         return 0;
     }

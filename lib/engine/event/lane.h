@@ -111,6 +111,7 @@ void lii_lane_block_locked(lii_lane *lane);                   /* async.throttle_
 void lii_lane_unblock_locked(lii_lane *lane);
 int lii_lane_is_patient(const lii_lane *lane);                /* its events wait for a slot, and are not throttled */
 void lii_lane_await_slot(lii_lane *lane);                     /* for such a lane, when no slot is free */
+void lii_lane_await_slot_locked(lii_lane *lane);
 int lii_lane_may_start_locked(const lii_lane *lane);          /* no pause and no shutdown keeps its events from starting */
 const lii_event_config *lii_event_config_locked(const lii_lane *lane);
 void lii_lanes_wake_locked(li_engine *engine);                /* the phase has changed: lanes that it affects look again */
@@ -160,10 +161,37 @@ li_status lii_priority_set(li_function *function, int32_t priority);
 /* Queues a lane whose time has come for its turn. Returns 0 if memory ran out. */
 int lii_lane_ready_locked(lii_lane *lane);
 void lii_lane_has_taken(li_engine *engine);                         /* the chosen lane lets the next one be chosen */
-li_status lii_rate_limit_set(li_function *function, size_t n, uint64_t period_ms); /* n 0: none */
+/* NULL: out of memory. It counts no start yet. */
+lii_rate_limit *lii_rate_limit_new(li_engine *engine, size_t n, uint64_t period_ms, int is_stored);
+void lii_rate_limit_give_locked(li_function *function, lii_rate_limit *limit); /* NULL: it has none any more */
+void lii_rate_changed_locked(li_function *function);                /* more events may start than a take has found */
+void lii_rate_add_start(lii_rate_limit *limit, int64_t start_ns);   /* which is the newest */
+int64_t lii_rate_get_start(const lii_rate_limit *limit, size_t back); /* from 1, the newest; LII_NO_START: none */
 /* How many events may start now, up to max. If none may, *at_ns is when one may. */
 size_t lii_rate_allows_locked(const li_function *function, uint64_t now_ns, size_t max, uint64_t *at_ns);
 int lii_rate_count_start(li_function *function);                    /* returns 0 if the limit does not allow it */
+/* The start of an event that a shared queue has counted in its take. */
+typedef struct lii_counted_start {
+    uint64_t asked_ns;  /* when the take began */
+    uint64_t latest_ns; /* the count holds for no later start; 0: the queue has counted none */
+} lii_counted_start;
+int lii_rate_admit(lii_lane *lane, lii_counted_start *counted);     /* as lii_rate_count_start; clears *counted if it returns 1 */
+
+/* ---- rate_starts.c: the starts of a stored rate outlast the process */
+
+#define LII_RATE_STARTS_TABLE "rate-starts"
+int lii_rate_needs_store_locked(const li_function *function, uint64_t now_ns); /* before the next start */
+li_status lii_rate_store_ahead(li_function *function);              /* the caller holds no lock */
+void lii_rate_restore_starts(li_function *function, lii_json_value row); /* while the engine opens */
+void lii_rates_store_exactly(li_engine *engine);                    /* when the engine is freed */
+
+/* ---- shared_limits.c */
+
+int lii_has_shared_rate_locked(const li_function *function);
+li_status lii_shared_limits_take(lii_batch *batch, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases);
+int lii_shared_limits_is_in_time(lii_rate_limit *rate, const lii_counted_start *counted, uint64_t now_ns); /* with engine.lock */
+void lii_shared_limits_note_unused(li_function *function);          /* an event that the queue has counted has not started */
+void lii_shared_limits_end_attempt(li_invocation *invocation);
 
 /* ---- manage.c */
 

@@ -327,7 +327,8 @@ LII_COLD li_status lii_stalls_check(li_engine *engine, li_error *err)
  * engine that keeps work pauses the mapping at that limit instead. */
 static int is_limit_explained_locked(stall_look *look, li_function *function)
 {
-    int is_at_limit = lii_credits_used_locked(function) >= lii_credit_limit_locked(function);
+    int is_at_limit = lii_lacks_loan_locked(function) ||
+                      lii_credits_used_locked(function) >= lii_credit_limit_locked(function);
 
     return is_at_limit && function->locked.reserved != 0 && slot_cause_locked(look, function) == EXPLAINED;
 }

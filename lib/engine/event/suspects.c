@@ -21,6 +21,7 @@ typedef struct lii_suspect {
     struct lii_suspect *next;
     lii_lane *lane;
     li_lease lease;
+    lii_counted_start counted;
 } lii_suspect;
 
 /* The first interruption proves nothing, because its cause is usually a deployment or a lost machine. A durable execution
@@ -189,8 +190,10 @@ static void run_next(lii_timer *timer)
     } else {
         give_back(s->lane, &s->lease, s->lease.header->due_ms);
     }
-    if (!may_start || !lii_attempt_suspect(s->lane, &s->lease))
+    if (!may_start || !lii_attempt_suspect(s->lane, &s->lease, &s->counted))
         end_turn(engine);
+    if (s->counted.latest_ns != 0)
+        lii_shared_limits_note_unused(s->lane->function);
     lii_free(&engine->allocator, s);
 }
 
@@ -226,14 +229,14 @@ static li_status append(li_engine *engine, lii_suspect *s)
 }
 
 /* A suspect may wait longer than its lease lasts. It goes back to the queue for a while if the lease cannot be extended. */
-void lii_suspect_add(lii_lane *lane, const li_lease *lease)
+void lii_suspect_add(lii_lane *lane, const li_lease *lease, lii_counted_start counted)
 {
     li_engine *engine = lane->engine;
     int is_extended = !lii_is_outage(lii_queue_extend(engine, lease->token));
     lii_suspect *s = is_extended ? lii_alloc(&engine->allocator, sizeof *s) : NULL;
 
     if (s)
-        *s = (lii_suspect){ NULL, lane, *lease };
+        *s = (lii_suspect){ NULL, lane, *lease, counted };
     if (!s || append(engine, s) != LI_OK) {
         uint64_t wait_ms = lii_outage_wait_ms(&engine->outages.queue, LII_POSTPONED_MS);
 

@@ -116,6 +116,7 @@ void lii_function_unbind(li_engine *engine, const char *name);
 enum { LII_OPTION_BACKOFF = LI_OPTION_BACKOFF_MS, /* with its cap, so LI_OPTION_BACKOFF_MAX_MS is no setting of its own */
        LII_OPTION_JITTER = LI_OPTION_JITTER_PERCENT,
        LII_OPTION_VARIABLE,
+       LII_OPTION_RATE,
        LII_OPTION_COUNT };
 #define LII_OPTION_BIT(option) (UINT32_C(1) << (option))
 /* What this run has given a function other than by short calls (settings/baseline.c). */
@@ -127,6 +128,13 @@ typedef struct lii_baseline {
 /* attributes may be NULL, and gets those of the registration. A function that does not exist gives zeros. */
 void lii_baseline_get(li_engine *engine, const char *name, lii_baseline *baseline, lii_buf *attributes);
 void lii_baseline_unset(li_engine *engine, const char *name, int32_t option); /* the last change was a short call's */
+
+/* A function's rate limit (settings/pacing.c). n is LI_UNLIMITED if it has none. The first checks the arguments of
+ * li_jobs_set_rate_limit, and gives the function's plain name, or NULL for a consumer's, whose rate is not stored. */
+li_status lii_rate_check(li_engine *engine, const char *name, int64_t n, uint64_t period_ms, const char **stored_name,
+                         li_error *err);
+li_status lii_rate_put(li_engine *engine, const char *name, int64_t n, uint64_t period_ms, li_error *err); /* after the check */
+void lii_rate_get(li_engine *engine, const char *name, int64_t *n, uint64_t *period_ms);                   /* the stored one */
 
 /* How far this process is with the wiring of a function. */
 typedef enum lii_stage {

@@ -163,12 +163,19 @@ typedef struct lii_alias {
 /* In fast_flags: fast_lane can be used without a lock. */
 enum { LII_FAST_LANE = 1 << 30 };
 
+#define LII_NO_START INT64_MIN
+
 /* The last n starts of a function's events, as a ring (event/rate_limit.c). */
 typedef struct lii_rate_limit {
-    uint64_t period_ns;
+    uint64_t period_ms;
     size_t n;
     size_t oldest;
-    uint64_t starts_ns[];            /* each is 1 more than the clock's reading; 0: unused */
+    int is_stored;                   /* 0: it is a consumer's, and belongs to this process */
+    uint64_t delay_ms;               /* event/shared_limits.c: from the last take to its start */
+    uint64_t shared_until_ns;        /* the queue allows no start before */
+    size_t n_ahead;                  /* event/rate_starts.c: the store counts so many further starts ... */
+    uint64_t ahead_until_ns;         /* ... until this time; 0: it has the exact ones */
+    int64_t starts_ns[];             /* that of a previous run may be before the clock began */
 } lii_rate_limit;
 
 struct li_function {
@@ -203,6 +210,8 @@ struct li_function {
         lii_event_config *configs;
         uint64_t credits;            /* held by environments, idle or busy */
         uint64_t lent;               /* of a reservation that other engines share: how much of it is ours now */
+        uint64_t n_loans;            /* environment/lend.c: of those, what is in use, if its events have slots in the queue */
+        uint64_t n_releases;         /* of execution environments, under the lock */
         size_t n_claimed;            /* event/claim.c: events that threads are fetching from the queue */
         uint64_t n_stuck;            /* environment/watch.c: handlers that have timed out, and still hold their workers */
         uint64_t n_overdue;          /* environment/overdue.c */
@@ -212,6 +221,7 @@ struct li_function {
         int32_t has_free_process;    /* since it was last throttled for lack of one */
         int64_t priority;
         lii_rate_limit *rate_limit;  /* NULL: none */
+        uint64_t n_rate_changes;     /* calls of lii_rate_changed_locked */
         uint64_t n_published;        /* the last number given out */
         uint64_t generation;         /* of $LATEST's code */
         uint64_t rate_ns;            /* throttle.request_rate, of a reservation: when the bucket is full again */

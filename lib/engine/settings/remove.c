@@ -71,6 +71,7 @@ li_status li_function_remove(li_engine *engine, const char *name, size_t name_le
         function->is_lost = 0;
         function->latest.locked.code = NULL;
         lii_function_reserve_locked(function, LI_UNRESERVED);
+        lii_rate_limit_give_locked(function, NULL);
         lii_event_configs_free(function);
         lii_attributes_release(engine, function->locked.annotations);
         function->locked.annotations = NULL;

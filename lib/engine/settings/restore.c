@@ -162,6 +162,33 @@ static int32_t take_message(void *user, li_slice key, li_slice value)
     return next_queue_row(r);
 }
 
+static int32_t take_rate(void *user, li_slice key, li_slice value)
+{
+    restorer *r = user;
+    li_function *function = lii_function_lookup_locked(r->engine, key.ptr, key.len);
+    lii_rate_limit *limit = NULL;
+    li_status status;
+
+    if (!function || !function->latest.locked.code)
+        return 0;
+    status = lii_rate_read_row(function, value, &limit);
+    if (status == LI_E_NOMEM)
+        return no_memory(r);
+    if (status != LI_OK)
+        return left_out(r);
+    lii_rate_limit_give_locked(function, limit);
+    return 0;
+}
+
+static int32_t take_rate_starts(void *user, li_slice key, li_slice value)
+{
+    li_function *function = lii_function_lookup_locked(((restorer *)user)->engine, key.ptr, key.len);
+
+    if (function)
+        lii_rate_restore_starts(function, lii_row_object(value));
+    return 0;
+}
+
 static int32_t take_outcome(void *user, li_slice key, li_slice value)
 {
     lii_outcome_restore(((restorer *)user)->engine, key, value);
@@ -198,6 +225,7 @@ li_status lii_settings_restore(li_engine *engine, li_error *err)
 {
     static const table_reader tables[] = { { "function", take_function }, { "version", take_version }, { "alias", take_alias },
                                            { "event-config", take_config }, { "provisioned", take_provisioned },
+                                           { LII_RATE_TABLE, take_rate },
                                            { "local-queue", take_queue }, { "outcome", take_outcome } };
     li_status status = lii_local_queues_keep(engine, &engine->store_ops, engine->store);
 
@@ -206,11 +234,12 @@ li_status lii_settings_restore(li_engine *engine, li_error *err)
     return restore_tables(engine, tables, sizeof tables / sizeof tables[0], err);
 }
 
-li_status lii_messages_restore(li_engine *engine, li_error *err)
+/* These tables have steady times, which are known only when the queue is open. */
+li_status lii_timed_rows_restore(li_engine *engine, li_error *err)
 {
-    static const table_reader messages = { "message", take_message };
+    static const table_reader tables[] = { { "message", take_message }, { LII_RATE_STARTS_TABLE, take_rate_starts } };
 
-    return restore_tables(engine, &messages, 1, err);
+    return restore_tables(engine, tables, sizeof tables / sizeof tables[0], err);
 }
 
 void lii_lane_tombstone_locked(lii_lane *lane)

@@ -126,6 +126,27 @@ void lii_function_row_locked(const li_function *function, lii_function_row *row)
     row->annotations = function->locked.annotations;
 }
 
+static int has_stored_rate_locked(const li_function *function)
+{
+    return function->locked.rate_limit && function->locked.rate_limit->is_stored;
+}
+
+static void add_rate(lii_rows *r, const li_function *function, const lii_rate_limit *limit)
+{
+    lii_json_writer w;
+
+    row_begin(&w, r, LII_RATE_TABLE, function, NULL);
+    lii_json_member_u64(&w, "n", limit->n);
+    lii_json_member_u64(&w, "periodMs", limit->period_ms);
+    lii_json_close(&w, '}');
+}
+
+static void add_end_of_rate(lii_rows *r, const li_function *function)
+{
+    add_removal(r, LII_RATE_TABLE, function, NULL);
+    add_removal(r, LII_RATE_STARTS_TABLE, function, NULL);
+}
+
 static void add_config(lii_rows *r, const li_function *function, const char *qualifier, const lii_event_config *config)
 {
     lii_json_writer w;
@@ -234,6 +255,22 @@ li_status lii_settings_store_again_locked(li_function *function, li_error *err)
     add_function(&r, function, &row);
     for (const lii_event_config *config = function->locked.configs; config; config = config->next)
         add_config(&r, function, config->qualifier, config);
+    if (has_stored_rate_locked(function))
+        add_rate(&r, function, function->locked.rate_limit);
+    return rows_write(&r, err);
+}
+
+li_status lii_settings_rate_locked(li_function *function, const lii_rate_limit *limit, li_error *err)
+{
+    lii_rows r;
+
+    if (!function->engine->store_is_given)
+        return LI_OK;
+    lii_rows_init(&r, function->engine);
+    if (limit)
+        add_rate(&r, function, limit);
+    else
+        add_end_of_rate(&r, function);
     return rows_write(&r, err);
 }
 
@@ -347,6 +384,8 @@ static void remove_parts(lii_rows *r, const li_function *function)
         add_removal(r, "event-config", function, config->qualifier);
     add_removal(r, "policy", function, NULL);
     add_removal(r, "policy", function, "$LATEST");
+    if (has_stored_rate_locked(function))
+        add_end_of_rate(r, function);
 }
 
 static void add_end_of_function(lii_rows *r, li_function *function, const char *none)

@@ -40,6 +40,13 @@ li_status lii_settings_provisioned_locked(li_function *function, const char *qua
 li_status lii_settings_remove_locked(li_function *function, li_error *err);
 void lii_settings_forget_locked(li_function *function);
 
+li_status lii_settings_rate_locked(li_function *function, const lii_rate_limit *limit, li_error *err); /* NULL: it has none */
+
+/* ---- pacing.c */
+#define LII_RATE_TABLE "shared-rate" /* a shared store reports the changes of tables with this prefix */
+li_status lii_rate_read_row(li_function *function, li_slice row, lii_rate_limit **limit); /* LI_E_CORRUPT, LI_E_NOMEM */
+li_status lii_rate_follow(void *engine, const li_store_change *change);
+
 li_status lii_store_take(li_engine *engine, li_store *given, li_error *err); /* one in memory when none is given */
 li_status lii_store_open(li_engine *engine, li_error *err);
 

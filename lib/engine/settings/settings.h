@@ -135,7 +135,7 @@ li_status lii_local_queue_follow(void *engine, const li_store_change *change);
 /* ---- restore.c: when an engine opens, before the lanes of the queue are known, and after */
 
 li_status lii_settings_restore(li_engine *engine, li_error *err);
-li_status lii_messages_restore(li_engine *engine, li_error *err); /* after the queue has opened, which may change the steady time */
+li_status lii_timed_rows_restore(li_engine *engine, li_error *err); /* after the queue has opened, which may change the steady time */
 void lii_queue_found(void *engine, const char *lane);          /* of li_queue_host */
 li_status lii_queue_recover(li_engine *engine, li_error *err);  /* lanes of events that were there at open */
 void lii_settings_restored(li_engine *engine);

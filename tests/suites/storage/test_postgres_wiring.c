@@ -134,6 +134,21 @@ START_TEST(test_a_process_stores_its_function_and_schedules_again_after_a_restor
 }
 END_TEST
 
+START_TEST(test_a_rate_outlasts_a_restore)
+{
+    restart();
+    MUST(li_jobs_set_rate_limit(APP, "job", 2, HOUR_MS, &rig.err));
+    run_what_is_due();
+    lose_rows("'job'");
+    ck_assert_int_eq(li_trigger_remove(APP, "missing", LI_Z, NULL), LI_E_NOT_FOUND); /* this reads the changes */
+    WAIT_UNTIL(has_logged_after_step("job: the function was missing from the database"));
+    ck_assert_str_eq(pg_ask(&server, "SELECT count(value) FROM lambdainvoke.setting WHERE tab = 'shared-rate'"), "1");
+    for (int i = 0; i < 5; i++)
+        send_event(&rig.w, "job", "{}");
+    await_runs(2);
+}
+END_TEST
+
 START_TEST(test_a_replica_that_refreshes_by_hand_finds_the_stored_trigger)
 {
     li_engine *replica = open_process();
@@ -641,6 +656,7 @@ Suite *suite_postgres_wiring(void)
     tcase_add_test(tcase, test_a_prune_does_not_declare_what_another_process_has_kept);
     tcase_add_loop_test(tcase, test_a_process_stores_its_function_and_schedules_again_after_a_restore, 0, 2);
     tcase_add_test(tcase, test_a_schedule_follows_the_unique_key_of_another_process_and_logs_skipped_runs);
+    tcase_add_test(tcase, test_a_rate_outlasts_a_restore);
     tcase_add_test(tcase, test_a_replica_that_refreshes_by_hand_finds_the_stored_trigger);
     tcase_add_test(tcase, test_a_running_process_loses_no_event_during_a_rollout);
     tcase_add_test(tcase, test_processes_that_start_together_store_their_wiring_once);
