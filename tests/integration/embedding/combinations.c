@@ -39,7 +39,7 @@ enum { NO_RESULT, OK, FAIL, REFUSE, CRASH, SNOOZE, N_RESULTS };
 #define DESTINATION "test:failures"
 
 static const char *const result_names[N_RESULTS] = { "", "ok", "fail", "refuse", "crash", "snooze" };
-static const char *const functions[] = { "mail", "resize" };
+static const char *const functions[] = { "mail", "resize", "marker" }; /* the last gets no jobs */
 
 static const char *process_name;
 static int is_loop;

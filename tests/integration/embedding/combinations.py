@@ -192,6 +192,15 @@ class Scenario:
 
         self.cluster.wait(lambda: set(seen().values()) == {expected}, lambda: f"{function} is seen as {seen()}")
 
+    def await_changes(self, name: str) -> None:
+        """Wait until all processes have the settings that this one has stored, also those that no call can read.
+
+        The process pauses and resumes a function without jobs. Another process may apply the pause before the earlier
+        changes that it reads along with it, but it reads the resumption only after it has applied them all."""
+        for paused in (1, 0):
+            self.cluster.ask(name, "paused", "marker", paused)
+            self.await_settings(Function("marker", paused))
+
     def drain(self) -> None:
         """Let all jobs end, except the distant ones."""
         if not any(self.model.workers.values()):
@@ -243,6 +252,7 @@ class Scenario:
 
     def send(self, job: Job, name: str = "", delay_ms: int = 0, date_ms: int = 0) -> None:
         words = [job.function.name, job.number, job.kind, delay_ms, date_ms, *job.key]
+        job.ready_since = time.monotonic()
         self.model.accepted(job, self.cluster.tell(name or self.any_process(), "send", *words))
 
     def new_job(self) -> Job:

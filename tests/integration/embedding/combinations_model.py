@@ -45,6 +45,7 @@ class Job:
     id: str = ""
     key: tuple[str, str] = ("none", "-")
     earliest: float = 0.0  # by the monotonic clock
+    ready_since: float = 0.0  # of its send or the end of its last attempt; 0 if a schedule has sent it
     is_distant: bool = False  # it is not due during the test
     is_dated: bool = False  # it waits for a time of the wall clock
     is_scheduled: bool = False
@@ -89,20 +90,25 @@ class Job:
 
 @dataclass
 class RateLimit:
-    """A handler may print its line any time after its start, so the periods count from when the limit was set."""
+    """A function's rate, which holds over all processes, restarts and kills.
+
+    A handler may print its line any time after its start. The model therefore knows only that a start was between the
+    job's `ready_since` and that line, and a busy machine can hide a violation but cannot cause one."""
 
     n: int
     period_s: float
-    since: float
-    first_number: int  # earlier jobs may have started before that time
-    n_starts: int = 0
+    since: float  # all processes have known the rate from this time on
+    starts: list[tuple[float, float]] = field(default_factory=list, repr=False)  # the earliest and latest time of each
 
     def count(self, job: Job, now: float) -> None:
-        if job.number < self.first_number:
+        if job.ready_since < self.since:  # a process without this rate may have taken the job
             return
-        earliest = self.since + self.n_starts // self.n * self.period_s
-        require(now >= earliest, f"{job} has started {earliest - now:.3f} seconds before {self} allows it")
-        self.n_starts += 1
+        self.starts.append((job.ready_since, now))
+        last = 0.0
+        for n_others, (first, latest) in enumerate(sorted(self.starts, reverse=True)):
+            last = max(last, latest)
+            is_allowed = last - first >= n_others // self.n * self.period_s - ROUNDING_S
+            require(is_allowed, f"{job} is one of {n_others + 1} starts in {last - first:.3f} seconds, despite {self}")
 
 
 class Model:
@@ -113,7 +119,7 @@ class Model:
         self.workers: dict[str, int] = {}  # of each living process
         self.records: set[str] = set()  # the IDs that the destination for failures has received
         self.starts: list[Job] = []  # in the order of their lines
-        self.rate_limits: dict[tuple[str, str], RateLimit] = {}  # by process and function
+        self.rate_limits: dict[str, RateLimit] = {}  # by the name of the function
         self.next_number = 1
         self.has_exact_clock = True  # a difference to the clock of a database is only an estimate
         self.has_faults = self.may_fail_acks = False
@@ -184,6 +190,8 @@ class Model:
         require(number in self.jobs, f"job {number} has started, although it is a duplicate or was replaced")
         job = self.jobs[number]
         function = job.function
+        if rate_limit := self.rate_limits.get(function.name):
+            rate_limit.count(job, now)
         if process not in self.workers:  # one of the last lines of a process that was killed
             job.id, job.may_repeat = id, True
             return
@@ -199,8 +207,6 @@ class Model:
         require(not job.must_not_start and not job.is_cancelled, f"{job} has started, although it was withdrawn", kind)
         if job.key[0] == "replace":
             self._check_order(job, kind)
-        if rate_limit := self.rate_limits.get((process, function.name)):
-            rate_limit.count(job, now)
         is_counted_right = abs(attempt - 1 - job.results.count("fail")) <= job.deaths
         require(is_counted_right, f"{job} has started as attempt {attempt}", kind)
         beside = [other for other in self.running() if other.function is function and other.counts_for_limit]
@@ -216,6 +222,7 @@ class Model:
     def ended(self, process: str, number: int, result: str, now: float) -> None:
         job = self.jobs[number]
         job.results.append(result)
+        job.ready_since = now
         job.retries.add(job.function.retries)
         if process not in self.workers:
             return

@@ -10,9 +10,10 @@ if TYPE_CHECKING:
 
 DISTANT_MS = 30 * 24 * 3600 * 1000
 PERIOD_MS = 60
+LONG_PERIOD_MS = 1500  # usually longer than a restart
 STATES = ["due", "scheduled", "retrying", "running", "failed"]  # LI_JOB_*, from 1
 INSPECTING_METHODS = ["count", "list", "get_event", "count_failed", "list_failed"]
-WEIGHTS = {"snooze": 2, "replace": 3, "cancel": 3, "now": 2, "priority": 1, "rate": 1, "inspect": 3}
+WEIGHTS = {"snooze": 2, "replace": 3, "cancel": 3, "now": 2, "priority": 1, "rate": 1, "long_rate": 1, "inspect": 3}
 
 
 class Operations:
@@ -199,25 +200,51 @@ class Operations:
 
     # ---- rate limits
 
+    def set_rate_limit(self, function: str, n: int, period_ms: int) -> None:
+        """One process sets the rate for all. During the change, jobs may start under either rate."""
+        name = self.scenario.any_process()
+        self.model.rate_limits.pop(function, None)
+        self.cluster.tell(name, "rate", function, n, period_ms)
+        if self.model.is_shared:
+            self.scenario.await_changes(name)
+        if n != UNLIMITED:
+            self.model.rate_limits[function] = RateLimit(n, period_ms / 1000, time.monotonic())
+
     def remove_rate_limits(self) -> None:
-        limited, self.model.rate_limits = self.model.rate_limits, {}
-        for name, function in limited:
-            if name in self.cluster.processes:
-                self.cluster.tell(name, "rate", function, UNLIMITED, 0)
+        for function in list(self.model.rate_limits):
+            self.set_rate_limit(function, UNLIMITED, 0)
+
+    def send_quick_jobs(self, function: Function, n: int) -> None:
+        for _ in range(n):
+            self.scenario.send(self.model.add(function, "quick"))
+        self.scenario.settle()
 
     def step_rate(self) -> None:
-        """The limit may stay for the later steps, until its process ends."""
-        function, n = self.scenario.any_function(), self.random.randint(2, 3)
-        self.remove_rate_limits()
-        for name in self.cluster.processes:
-            limit = RateLimit(n, PERIOD_MS / 1000, time.monotonic(), self.model.next_number)
-            self.cluster.tell(name, "rate", function.name, n, PERIOD_MS)
-            self.model.rate_limits[name, function.name] = limit
+        """The rate may stay for the later steps, and may replace an earlier one."""
+        function = self.scenario.any_function()
+        self.set_rate_limit(function.name, self.random.randint(2, 3), PERIOD_MS)
         for _ in range(8):
             self.scenario.send(self.model.add(function, self.random.choice(["quick"] * 5 + ["failing"])))
         if self.random.random() < 0.5:
             self.scenario.settle()
             self.remove_rate_limits()
+
+    def step_long_rate(self) -> None:
+        """Jobs use up a rate, and new processes must wait for the rest of its period. It would slow down later steps."""
+        function, n = self.scenario.any_function(), self.random.randint(2, 3)
+        modes = [mode for mode in self.scenario.modes if not mode.endswith("sender")]
+        self.scenario.drain()
+        self.set_rate_limit(function.name, n, LONG_PERIOD_MS)
+        self.send_quick_jobs(function, n)
+        for is_kill in self.random.sample([False, True], 2):
+            for name in list(self.cluster.processes):
+                if is_kill and self.scenario.may_kill:
+                    self.scenario.kill_unless_poison(name)
+                elif self.scenario.may_restart:
+                    self.scenario.restart(name, self.random.choice(modes))
+            self.scenario.drain()  # a process that has replaced a killed one may have no workers
+            self.send_quick_jobs(function, n)
+        self.set_rate_limit(function.name, UNLIMITED, 0)
 
     # ---- counts, pages and single jobs
 
