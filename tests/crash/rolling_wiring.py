@@ -214,7 +214,7 @@ SIDE_BY_SIDE = [
 ]
 
 
-def compile_program(program: Path, build: Path) -> None:
+def compile_program(source: str, program: Path, build: Path) -> None:
     flags = [
         "-D_GNU_SOURCE",
         "-pthread",
@@ -234,7 +234,7 @@ def compile_program(program: Path, build: Path) -> None:
         [
             *os.environ.get("CC", "cc").split(),
             *flags,
-            HERE / "wiring.c",
+            HERE / source,
             "-o",
             program,
             *libraries,
@@ -253,8 +253,8 @@ def check(case: Callable[[Site], None], folder: str, uri: str) -> None:
 def main() -> None:
     old_build = Path(build_release()).resolve()
     with tempfile.TemporaryDirectory() as folder, database("-c", "fsync=off") as db:
-        compile_program(Path(folder, "old"), old_build)
-        compile_program(Path(folder, "new"), BUILD)
+        compile_program("wiring.c", Path(folder, "old"), old_build)
+        compile_program("wiring.c", Path(folder, "new"), BUILD)
         for case in IN_TURN:
             check(case, folder, f"sqlite:{folder}/{case.__name__}.db")
         for number, case in enumerate(IN_TURN + SIDE_BY_SIDE):
