@@ -7,7 +7,7 @@ from project import Project
 
 TEMPLATE = """Transform: AWS::Serverless-2016-10-31
 Resources:
-  Orders: {Type: AWS::SQS::Queue, Properties: {VisibilityTimeout: 40, RedrivePolicy: {deadLetterTargetArn: !GetAtt Dead.Arn, maxReceiveCount: 3}}}
+  Orders: {Type: AWS::SQS::Queue, Properties: {VisibilityTimeout: 40, RedrivePolicy: {deadLetterTargetArn: !GetAtt Dead.Arn, maxReceiveCount: 10}}}
   Dead: {Type: AWS::SQS::Queue}
   News: {Type: AWS::SNS::Topic, Properties: {Subscription: [{Protocol: sqs, Endpoint: !GetAtt Orders.Arn}]}}
   MaySend:
