@@ -121,8 +121,10 @@ static li_status send_job(char **words)
     if (strcmp(words[5], "idempotency") == 0)
         options.idempotency_key = li_z(words[6]);
     may_lose_put = is_plain;
+#ifndef WITH_RELEASE /* which has no such member */
     /* No job has this ID. In poll mode, this thread would otherwise send for the job that it holds. */
     options.sender.bytes[0] = 1;
+#endif
     status = li_invoke_event(engine, words[0], LI_Z, payload, LI_Z, &options, &id, &err);
     if (status == LI_OK)
         li_id_format(&id, response);

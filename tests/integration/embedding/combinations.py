@@ -478,6 +478,8 @@ def run_seed(seed: int, program: Path, postgres: Database | None) -> str:
 def compile_program(program: Path, build: Path) -> None:
     flags = ["-D_GNU_SOURCE", "-pthread", "-rdynamic", "-Wall", "-Wextra", "-Werror", f"-I{headers_of(build)}"]
     libraries = ["-llambdainvoke-sqlite", "-llambdainvoke-postgres", "-llambdainvoke"]
+    if build != BUILD:
+        flags.append("-DWITH_RELEASE")
     if IS_LMDB:
         flags += ["-DWITH_LMDB", *(build / f"obj/examples/lmdb/{name}.o" for name in ("db", "queue", "store"))]
         libraries.append("-llmdb")
