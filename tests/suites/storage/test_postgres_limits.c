@@ -607,7 +607,7 @@ static void await_return_of_jobs(void)
     ck_assert_int_eq(one.runs, 0);
 }
 
-/* The take uses up the rate, so the engine is told to wait for a whole period. */
+/* The take uses up the rate, so the queue reports a wait of a whole period. */
 START_TEST(test_jobs_that_go_back_in_a_pause_give_their_starts_back)
 {
     take_up_to_the_gate(_i, 1);
