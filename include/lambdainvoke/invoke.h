@@ -28,16 +28,18 @@ typedef struct li_invoke_options {
     uint32_t flags;            /* LI_INVOKE_* */
     uint32_t reserved;         /* 0 */
     li_id request_id;          /* with LI_INVOKE_WITH_ID */
-    li_slice tenant;           /* X-Amz-Tenant-Id: 1 to LI_TENANT_MAX letters, digits, spaces and ._:/=+-@. It is required for a function with
-                                * LI_FUNCTION_PER_TENANT and refused for any other (LI_E_INVALID). {NULL, 0}: none */
+    li_slice tenant;           /* X-Amz-Tenant-Id: 1 to LI_TENANT_MAX letters, digits, spaces and ._:/=+-@. A function with
+                                * LI_FUNCTION_PER_TENANT requires it, and any other refuses it (LI_E_INVALID), except in a job queue
+                                * (jobs.h). {NULL, 0}: none, or for a job that of the handler which sends it */
     uint64_t delay_ms;         /* events: it is due after this long, at most 100 years. It excludes not_before_ms */
     li_slice unique_key;       /* events: 1 to LI_IDEMPOTENCY_KEY_MAX bytes; see li_event_submit. It excludes idempotency_key */
     li_id sender;              /* events with a unique_key: the ID of the event whose handler sends this one; see li_event_submit. All zero:
                                 * the event that this thread is handling, if any */
+    li_slice order_key;        /* jobs: 1 to LI_IDEMPOTENCY_KEY_MAX bytes; see jobs.h. It excludes LI_INVOKE_REPLACE */
 } li_invoke_options;
 #define LI_INVOKE_OPTIONS_INIT                                                                    \
     { sizeof(li_invoke_options), { NULL, 0 }, { NULL, 0 }, { NULL, 0 }, 0u, { NULL, 0 }, 0, 0, 0u, 0u, { { 0 } }, { NULL, 0 }, \
-      0u, { NULL, 0 }, { { 0 } } }
+      0u, { NULL, 0 }, { { 0 } }, { NULL, 0 } }
 LI_API li_status li_invoke_options_init(li_invoke_options *options, size_t size);
 
 /* The answer, in the caller's storage. Initialise once, use for any number of calls (its memory is used again), end with

@@ -1,6 +1,6 @@
 /* queue.h - write a queue of your own for accepted events. The queue in memory is here too.
  *
- * A queue holds events in lanes. A lane is one (function, requested qualifier); the engine names it, the queue numbers
+ * A queue holds events in lanes. A lane is one (function, requested qualifier, tenant); the engine names it, the queue numbers
  * it. An event is ready when its due time has come; the engine takes ready events of a lane under a lease, and ends each
  * lease by ack, delay or (after the lease's end) loss. All times are in the engine's steady time (lambdainvoke/clock.h): milliseconds
  * that begin as Unix time, and never jump or go back while the engine lives. Spec: INV-201..216, REL-1..19. */
@@ -47,8 +47,15 @@ enum {
     LI_TAIL_DATE = 7,            /* a uint64_t: the not_before_ms of an event that follows the wall clock */
     LI_TAIL_REPLACE = 8,         /* one byte, always the first entry: the event was sent with LI_INVOKE_REPLACE */
     LI_TAIL_ORIGIN = 9,          /* two uint64_t: the first_sent_ms and sequence of the failed job that this event retries */
-    LI_TAIL_SENDER = 10          /* a li_id: the event whose handler has sent this one, with a unique key. In a put, it is the first entry */
+    LI_TAIL_SENDER = 10,         /* a li_id: the event whose handler has sent this one, with a unique key. In a put, it is the first entry */
+    LI_TAIL_ORDER_KEY = 11,
+    LI_TAIL_ORDER_PLACE = 12     /* a uint64_t that grows with each send under an order key. A shared queue's events have none */
 };
+
+enum { LI_QUEUE_LANE_MAX = 450 }; /* the bytes of a lane's name */
+
+/* An event that waits for another is parked: this is added to its due_ms, and subtracted when its turn has come. */
+#define LI_QUEUE_PARKED_MS (UINT64_C(1) << 50)
 
 /* A leased event: header and bytes belong to the queue and stay where they are until ack, delay or release. */
 typedef struct li_lease {
@@ -81,8 +88,10 @@ enum {
     LI_QUEUE_SHARED = 4,         /* several engines may use one store */
     LI_QUEUE_AT_ONCE = 8,        /* done of a put is called before the put returns, or not at all */
     LI_QUEUE_UNIQUE_KEYS = 16,   /* it calls li_queue_host.unique_key; only durable and shared queues need to */
-    LI_QUEUE_REPLACES = 32       /* a shared queue's put applies the rules of LI_INVOKE_REPLACE to an event with LI_TAIL_REPLACE. It reports
+    LI_QUEUE_REPLACES = 32,      /* a shared queue's put applies the rules of LI_INVOKE_REPLACE to an event with LI_TAIL_REPLACE. It reports
                                   * an event that it has replaced as it does a duplicate's. Other queues have the method replace */
+    LI_QUEUE_ORDER_KEYS = 64     /* a shared queue parks an event while its lane has an earlier one with its LI_TAIL_ORDER_KEY. Any other
+                                  * queue calls li_queue_host.order_key, which saves the engine a list of all events at each start */
 };
 
 /* The states of a job, which is an event of a job queue (jobs.h). An event in a queue is in one of the first four. */
@@ -121,6 +130,7 @@ typedef struct li_queue_entry {
     li_slice error;              /* the last text of note_error; may be empty */
     int32_t is_leased;
     uint32_t reserved;           /* 0 */
+    li_id waits_for;             /* from a shared queue's get: the first event with its order key, if that is another; otherwise all zero */
 } li_queue_entry;
 
 /* It does not call the queue, so the queue may hold its lock. */
@@ -151,7 +161,7 @@ typedef struct li_queue_host {
      * from any thread, but not from inside a method of the queue. May be NULL. */
     void (*found)(void *engine, const char *lane);
     /* Grants this engine n units of a function's reserved concurrency, and returns how many it is using now. Units above n are returned as
-     * invocations end. Call it as you call found, or from inside borrow. */
+     * invocations end. function is as borrow has got it. Call it as you call found, or from inside borrow. */
     uint64_t (*lend)(void *engine, const char *function, uint64_t n);
     /* Reports that the event with this ID has this unique key (the tail LI_TAIL_UNIQUE_KEY). A durable queue calls it from inside open for each
      * such event, and fails if it does not return LI_OK. A shared queue instead keeps the keys unique itself: it does not store an event whose
@@ -160,6 +170,9 @@ typedef struct li_queue_host {
      * May be NULL. */
     li_status (*unique_key)(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id);
     void *internal; /* for this library's own queues. A host of your own sets it to NULL */
+    /* Reports a stored event that has LI_TAIL_ORDER_KEY. A queue with LI_QUEUE_ORDER_KEYS that is not shared calls it from inside open for
+     * each such event, in order of acceptance, and fails if it does not return LI_OK. May be NULL. */
+    li_status (*order_key)(void *engine, const li_event_header *header, const char *tail);
 } li_queue_host;
 
 enum {
@@ -190,9 +203,9 @@ typedef struct li_queue_ops {
     /* Once, before all else. host is borrowed until close. An error makes li_engine_new fail. */
     li_status (*open)(void *self, const li_queue_host *host, li_error *err);                      /* required */
 
-    /* The number of a lane by its name, made when new. A name is NAME or NAME:QUALIFIER; copied. An error goes to the sender of
-     * the event. For a lane that the queue has reported with found, the call is repeated. Lane numbers index an array, so they
-     * must be small (below 2^24). */
+    /* Returns the number of a lane, and creates the lane if it is new. A name is NAME[:QUALIFIER][@TENANT], of at most LI_QUEUE_LANE_MAX
+     * bytes; copied. An error goes to the sender of the event. For a lane that the queue has reported with found, the call is repeated.
+     * Lane numbers index an array, so they must be small (below 2^24). */
     li_status (*lane)(void *self, const char *name, size_t name_len, uint32_t *lane, li_error *err); /* required */
 
     /* Lanes that hold events, one call of each() a lane; at most one reader at a time. */
@@ -280,7 +293,8 @@ typedef struct li_queue_ops {
     li_status (*check)(void *self, li_error *err);
 
     /* Asks for more of a function's reserved concurrency, which all engines of a shared queue divide among them. The engine calls it when it has
-     * used up its share. If more is available, call the host's lend. Unused units should be returned soon. The units of an engine that died
+     * used up its share. function is NAME, or NAME@TENANT for a tenant's limit.
+     * If more is available, call the host's lend. Unused units should be returned soon. The units of an engine that died
      * become free after timeout_ms, the function's longest timeout. It may wait for the database, but not for other engines. NULL: each engine
      * may use the whole reservation. */
     void (*borrow)(void *self, const char *function, uint64_t reserved, uint64_t timeout_ms);
@@ -316,6 +330,12 @@ typedef struct li_queue_ops {
      * after any error it goes on. A durable queue with this method reports its unique keys in order of acceptance. NULL: LI_INVOKE_REPLACE
      * fails with LI_E_NOTSUP, and so does a handler's send under its own key. Both need take_id, and the second also needs get. */
     li_status (*replace)(void *self, uint64_t token, const li_queue_event *event, li_queue_done done, void *user, li_error *err);
+
+    /* Forget an idle lane of a tenant, so that the method lane may give its number to another. Until then, the number stands for an empty
+     * lane. LI_E_BUSY the lane is still needed: it has events, or idempotency keys that are not over. A shared queue minds only this
+     * engine's puts and leases, and reports the lane with found if it has due events later. It must not wait for a disk or a network.
+     * NULL: the engine refuses new tenants at limits.tenants. */
+    li_status (*forget_lane)(void *self, uint32_t lane);
 } li_queue_ops;
 
 typedef struct li_queue {

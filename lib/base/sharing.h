@@ -14,8 +14,8 @@
 #include "base/outbox_view.h"
 #include "base/quarantine.h"
 
-/* The limits of a function, which the queue checks for all processes inside a take. A slot is one unit of the function's
- * concurrency limit. An event has one for as long as its attempt lasts. */
+/* The limits of a function or of one of its tenants, which the queue checks for all processes inside a take. A slot is one
+ * unit of a concurrency limit. An event has one of each limit for as long as its attempt lasts. */
 typedef struct lii_take_limits {
     uint64_t slots;  /* the concurrency limit; 0: none */
     uint64_t starts; /* in any period; 0: there is no rate */
@@ -24,6 +24,15 @@ typedef struct lii_take_limits {
     int lacks_slot;     /* out: further events would have had no slot */
     uint64_t rate_ms;   /* out: the rate allows the next start after this time; 0: at once */
 } lii_take_limits;
+
+/* A take keeps to both. Those of a tenant hold for all lanes of its function that end in @TENANT. Both have one margin_ms. */
+enum { LII_LIMITS_OF_FUNCTION, LII_LIMITS_OF_TENANT, LII_LIMIT_LEVELS };
+
+/* A lane of a tenant, as all processes know it. */
+typedef struct lii_shared_lane {
+    uint64_t position; /* orders the lanes; from 1 */
+    char name[LI_QUEUE_LANE_MAX + 1];
+} lii_shared_lane;
 
 typedef struct lii_sharing_ops {
     /* The engine is complete (1), or is about to be freed (0). In between, the queue sends heartbeats and reports what
@@ -42,8 +51,15 @@ typedef struct lii_sharing_ops {
     /* These three ask the database, so they see what another process has added a moment ago. The first two may call
      * li_queue_host.found. locate fills in the id, lane and accepted_ms of an event, or returns LI_E_NOT_FOUND. */
     li_status (*locate)(void *self, const li_id *id, li_event_header *header);
-    li_status (*open_lanes)(void *self, const char *function);       /* those of its lanes that have events */
+    /* For NAME, it opens the lanes without a tenant that have events. For NAME@TENANT, it opens those of that tenant. */
+    li_status (*open_lanes)(void *self, const char *name);
     li_status (*count_lane)(void *self, uint32_t lane, uint64_t *n); /* waiting and leased events */
+    /* Adds the events of all tenants of a function to counts, with one query. */
+    li_status (*count_tenants)(void *self, const char *function, uint64_t now_ms, li_queue_counts *counts);
+    /* Finds the function's first lane of a tenant from lane->position on that has an event in a state (LI_JOB_*; 0: any).
+     * The method lane then gives a number that works at once. LI_E_NOT_FOUND: there is none. */
+    li_status (*next_tenant_lane)(void *self, const char *function, int32_t state, uint64_t now_ms,
+                                  lii_shared_lane *lane);
     /* Brings li_queue_ops.stats up to date with what other processes have finished, unless the queue is large. */
     void (*recount)(void *self);
     /* Asks the database for the event that has a unique key. LI_E_NOT_FOUND: none has. */
@@ -65,9 +81,9 @@ typedef struct lii_sharing_ops {
     uint64_t (*oldest_due)(void *self, uint32_t lane);
     /* The takes of this thread keep to these limits, until the next call. NULL: to none. It is no take of its own, so that a
      * queue which wraps this one sees each take. */
-    void (*limit_takes)(lii_take_limits *limits);
-    /* The attempt of this lease has ended, which frees its slot. If its handler still runs, the slot stays taken as a unit
-     * that li_queue_host.lend has given. */
+    void (*limit_takes)(lii_take_limits limits[LII_LIMIT_LEVELS]);
+    /* The attempt of this lease has ended, which frees its slots. If its handler still runs, each slot stays taken as a unit
+     * that li_queue_host.lend has given, for NAME or for NAME@TENANT. */
     void (*end_attempt)(void *self, uint64_t token, int is_still_running);
     /* Takes back the units of a function's limit that li_queue_host.lend has given, and that are idle. */
     void (*give_back)(void *self, const char *function);

@@ -195,6 +195,18 @@ li_status lii_name_parse(const char *name, size_t name_len, li_slice qualifier, 
     return LI_OK;
 }
 
+li_slice lii_name_cut_tenant(li_slice *name)
+{
+    const char *at = name->len > 0 ? memchr(name->ptr, '@', name->len) : NULL;
+    li_slice tenant = { NULL, 0 };
+
+    if (!at)
+        return tenant;
+    tenant = lii_piece(at + 1, (size_t)(name->ptr + name->len - at - 1));
+    name->len = (size_t)(at - name->ptr);
+    return tenant;
+}
+
 int lii_name_is_plain(li_slice name)
 {
     return lii_is_plain(name, PLAIN_MOST);

@@ -18,6 +18,10 @@ typedef struct lii_name {
  * qualifier are wrong, err says the qualifier's and err->offset has bit 0 for the name too. */
 li_status lii_name_parse(const char *name, size_t name_len, li_slice qualifier, lii_name *out, li_error *err);
 
+/* Splits NAME[:QUALIFIER]@TENANT at its first @, because a tenant may contain both characters. Returns the tenant, or
+ * {NULL, 0} if there is no @, and leaves the rest in *name. */
+li_slice lii_name_cut_tenant(li_slice *name);
+
 /* 1..64 of [a-zA-Z0-9-_], as a function is registered. */
 int lii_name_is_plain(li_slice name);
 int lii_qualifier_is_version(li_slice qualifier); /* all digits */

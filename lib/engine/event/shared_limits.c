@@ -78,6 +78,7 @@ li_status lii_shared_limits_take(lii_batch *batch, uint64_t now_ms, uint64_t unt
     li_engine *engine = lane->engine;
     uint64_t asked_ns = lii_now_ns(engine);
     uint64_t n_releases, n_rate_changes;
+    lii_take_limits levels[LII_LIMIT_LEVELS] = { { 0 } };
     lii_take_limits limits;
     li_status status;
 
@@ -88,9 +89,11 @@ li_status lii_shared_limits_take(lii_batch *batch, uint64_t now_ms, uint64_t unt
     pthread_mutex_unlock(&engine->lock);
     if (limits.slots == 0 && limits.starts == 0)
         return lii_queue_take(engine, lane->number, now_ms, until_ms, max, leases, &batch->n);
-    engine->sharing.ops->limit_takes(&limits);
+    levels[LII_LIMITS_OF_FUNCTION] = limits;
+    engine->sharing.ops->limit_takes(levels);
     status = lii_queue_take(engine, lane->number, now_ms, until_ms, max, leases, &batch->n);
     engine->sharing.ops->limit_takes(NULL);
+    limits = levels[LII_LIMITS_OF_FUNCTION];
     if (status == LI_OK && batch->n > 0 && limits.starts > 0)
         batch->counted = (lii_counted_start){ asked_ns, asked_ns + limits.margin_ms * LI_MS_NS };
     if (limits.lacks_slot && give_back_idle_loans(lane->function))

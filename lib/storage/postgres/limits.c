@@ -17,7 +17,7 @@ enum { LOCKED_OUT_MS = 2 };
 
 static _Thread_local lii_take_limits *limits_of_thread;
 
-void lii_pg_limit_takes(lii_take_limits *limits)
+void lii_pg_limit_takes(lii_take_limits limits[LII_LIMIT_LEVELS])
 {
     limits_of_thread = limits;
 }

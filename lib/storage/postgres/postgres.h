@@ -725,7 +725,7 @@ typedef struct lii_pg_limited {
     lii_buf ended;
 } lii_pg_limited;
 
-void lii_pg_limit_takes(lii_take_limits *limits); /* lii_sharing_ops.limit_takes */
+void lii_pg_limit_takes(lii_take_limits limits[LII_LIMIT_LEVELS]); /* lii_sharing_ops.limit_takes */
 lii_take_limits *lii_pg_limits_of_thread(void);
 /* A round calls these in this order, with take.lock. l->limits must be set. After an error, it calls only the last. */
 li_status lii_pg_limits_begin_locked(lii_pg *q, lii_pg_lane *lane, lii_pg_limited *l);
