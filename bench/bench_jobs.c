@@ -4,16 +4,13 @@
  * events (default: 1,000,000), and then both do the same work in turns. Rows: J1 submits and runs events; J2 does so
  * with unique keys; J3 reads the metrics, and finds, lists and cancels one of today's events; J6 lists a page from
  * the middle of the delayed events, of which the second engine then has a thousand, and gets one of them. */
-#include "bench.h"
+#include "queues.h"
 
 #include <stdatomic.h>
 #include <string.h>
 
-#include <lambdainvoke/lambdainvoke.h>
 #include <lambdainvoke/postgres.h>
 #include <lambdainvoke/sqlite.h>
-
-#include "../tests/support/postgres.h"
 
 enum { BATCH = 100, IN_FLIGHT = 2000, WORKERS = 2, KEY_SIZE = 24, PAGE = 20, LOOKS = 20 };
 
@@ -37,30 +34,6 @@ typedef struct jobs {
 static const char payload[] =
     "{\"url\":\"https://example.com/hooks/orders\",\"type\":\"order.shipped\",\"order\":\"o-000000000001\",\"try\":true}";
 static size_t n_waiting = 1000000;
-static pg_server server;
-static int has_server;
-static char folder[200];
-static li_error err = LI_ERROR_INIT;
-
-static void clean_up(void)
-{
-    char command[240];
-
-    if (has_server)
-        pg_end(&server);
-    snprintf(command, sizeof command, "rm -rf '%s'", folder);
-    if (system(command) != 0)
-        perror(folder);
-}
-
-static void check(li_status status, const char *what)
-{
-    if (status == LI_OK)
-        return;
-    fprintf(stderr, "bench_jobs: %s: %s. %s\n", what, li_strerror(status), err.text);
-    clean_up();
-    exit(1);
-}
 
 static int32_t run_job(li_invocation *invocation, void *environment, void *user)
 {
@@ -278,12 +251,8 @@ static void measure_postgres(void)
     char full[600];
     char empty[600];
 
-    if (!pg_find(&server)) {
-        bench_absent("J1", "an event in PostgreSQL", "no server is installed");
+    if (!start_postgres("J1", "an event in PostgreSQL"))
         return;
-    }
-    has_server = 1;
-    check(pg_start(&server) == 0 ? LI_OK : LI_E_IO, "PostgreSQL does not start");
     snprintf(full, sizeof full, "%s", pg_uri(&server, "&schema=next_week"));
     snprintf(empty, sizeof empty, "%s", pg_uri(&server, "&schema=today"));
     measure(&kind, full, empty);
@@ -293,15 +262,10 @@ int main(void)
 {
     static const queue_kind memory = { "in memory", 100000, 1 };
     const char *waiting = getenv("BENCH_WAITING");
-    const char *parent = getenv("BENCH_DIR");
 
     if (waiting)
         n_waiting = (size_t)strtoull(waiting, NULL, 10) / BATCH * BATCH;
-    snprintf(folder, sizeof folder, "%s/bench-jobs-XXXXXX", parent ? parent : ".");
-    if (!mkdtemp(folder)) {
-        perror(folder);
-        return 1;
-    }
+    create_folder("bench_jobs");
     measure(&memory, NULL, NULL);
     measure_sqlite();
     measure_postgres();

@@ -2,16 +2,13 @@
  *
  * Each row opens two queues with eight workers. The functions of one have limits. Both then run the same jobs in turns,
  * and the clock runs from the end of the send to the end of the last job. */
-#include "bench.h"
+#include "queues.h"
 
 #include <stdatomic.h>
 #include <string.h>
 
-#include <lambdainvoke/lambdainvoke.h>
 #include <lambdainvoke/postgres.h>
 #include <lambdainvoke/sqlite.h>
-
-#include "../tests/support/postgres.h"
 
 enum { WORKERS = 8, MAX_FUNCTIONS = 400, MAX_JOBS = 20000 };
 
@@ -39,30 +36,6 @@ static const workload workloads[] = {
 };
 
 static char names[MAX_FUNCTIONS][16];
-static pg_server server;
-static int has_server;
-static char folder[200];
-static li_error err = LI_ERROR_INIT;
-
-static void clean_up(void)
-{
-    char command[240];
-
-    if (has_server)
-        pg_end(&server);
-    snprintf(command, sizeof command, "rm -rf '%s'", folder);
-    if (system(command) != 0)
-        perror(folder);
-}
-
-static void check(li_status status, const char *what)
-{
-    if (status == LI_OK)
-        return;
-    fprintf(stderr, "bench_limits: %s: %s. %s\n", what, li_strerror(status), err.text);
-    clean_up();
-    exit(1);
-}
 
 static int32_t run_job(li_invocation *invocation, void *environment, void *user)
 {
@@ -88,17 +61,7 @@ static void set_limits(const queue *q, const char *name)
 
 static void open_queue(queue *q, int is_postgres, int has_limits)
 {
-    static int n_opened;
-    char place[240];
-
-    n_opened++;
-    if (is_postgres)
-        snprintf(place, sizeof place, "&schema=limits%d", n_opened);
-    else
-        snprintf(place, sizeof place, "%s/%d.db", folder, n_opened);
-    check(li_jobs_open(&q->engine, is_postgres ? li_part_postgres() : li_part_sqlite(),
-                       is_postgres ? pg_uri(&server, place) : place, NULL, NULL, &err),
-          "the queue does not open");
+    q->engine = open_new_queue(is_postgres);
     for (size_t i = 0; i < q->work->n_functions; i++) {
         check(li_function_add(q->engine, names[i], run_job, q, &err), "a function is not added");
         if (has_limits)
@@ -141,10 +104,8 @@ static void measure(const workload *work, int is_postgres)
     for (int round = 0; round < rounds; round++)
         for (int i = 0; i < 2; i++)
             times[i].ns[round] = run_round(&queues[i]);
-    for (int i = 0; i < 2; i++) {
-        check(li_engine_shutdown(queues[i].engine, 60000, NULL, &err), "the engine does not stop");
-        check(li_engine_free(queues[i].engine), "the engine is not freed");
-    }
+    for (int i = 0; i < 2; i++)
+        close_queue(queues[i].engine);
     snprintf(title, sizeof title, "%s: %s", is_postgres ? "PostgreSQL" : "SQLite", work->name);
     snprintf(plain, sizeof plain, "without %.0f/s", 1e9 / bench_median(&times[0], rounds));
     snprintf(limited, sizeof limited, "%.0f/s", 1e9 / bench_median(&times[1], rounds));
@@ -162,23 +123,12 @@ static void measure_all(int is_postgres)
 
 int main(void)
 {
-    const char *parent = getenv("BENCH_DIR");
-
     for (int i = 0; i < MAX_FUNCTIONS; i++)
         snprintf(names[i], sizeof names[i], "hook-%d", i);
-    snprintf(folder, sizeof folder, "%s/bench-limits-XXXXXX", parent ? parent : ".");
-    if (!mkdtemp(folder)) {
-        perror(folder);
-        return 1;
-    }
+    create_folder("bench_limits");
     measure_all(0);
-    has_server = pg_find(&server);
-    if (has_server) {
-        check(pg_start(&server) == 0 ? LI_OK : LI_E_IO, "PostgreSQL does not start");
+    if (start_postgres("J7", "limits in PostgreSQL"))
         measure_all(1);
-    } else {
-        bench_absent("J7", "limits in PostgreSQL", "no server is installed");
-    }
     clean_up();
     return 0;
 }
