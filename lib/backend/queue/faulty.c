@@ -361,6 +361,14 @@ static li_status faulty_replace(void *self, uint64_t token, const li_queue_event
     return q->ops.replace(q->inner, token, event, done, user, err);
 }
 
+static li_status faulty_forget_lane(void *self, uint32_t lane)
+{
+    faulty_queue *q = self;
+    lii_faulty_verdict verdict = lii_faulty_ask(q->faulty, "forget_lane");
+
+    return verdict.action == LI_FAULTY_FAIL ? verdict.status : q->ops.forget_lane(q->inner, lane);
+}
+
 static void fill_table(faulty_queue *q)
 {
     li_queue_ops *own = &q->own;
@@ -395,6 +403,7 @@ static void fill_table(faulty_queue *q)
     own->get = q->ops.get ? faulty_get : NULL;
     own->note_error = q->ops.note_error ? faulty_note_error : NULL;
     own->replace = q->ops.replace ? faulty_replace : NULL;
+    own->forget_lane = q->ops.forget_lane ? faulty_forget_lane : NULL;
 }
 
 li_status li_faulty_queue(li_faulty *faulty, const li_queue *inner, li_queue *out)

@@ -5,7 +5,7 @@
 #include "base/number.h"
 #include "base/room.h"
 
-/* ---- the table: opening, lanes */
+/* ---- the table: opening */
 
 static LII_COLD li_status queue_open(void *self, const li_queue_host *host, li_error *err)
 {
@@ -29,87 +29,6 @@ static LII_COLD li_status queue_open(void *self, const li_queue_host *host, li_e
         lii_dates_of(host)->self = q;
     }
     return LI_OK;
-}
-
-static LII_COLD li_status lane_room_locked(lii_memory_queue *q)
-{
-    lii_memory_lane *lanes;
-
-    if (q->locked.n_lanes >= UINT32_MAX - 1)
-        return LI_E_NOMEM;
-    lanes = lii_grow(&q->allocator, q->locked.lanes, &q->locked.cap_lanes, q->locked.n_lanes + 1, sizeof *lanes);
-    if (!lanes)
-        return LI_E_NOMEM;
-    q->locked.lanes = lanes;
-    return LI_OK;
-}
-
-static LII_COLD li_status lane_new_locked(lii_memory_queue *q, const char *name, size_t name_len, uint32_t *number)
-{
-    char *copy;
-    lii_memory_lane *l;
-
-    if (lane_room_locked(q) != LI_OK)
-        return LI_E_NOMEM;
-    copy = lii_copy_text(&q->allocator, name, name_len);
-    if (copy == NULL)
-        return LI_E_NOMEM;
-    if (lii_table_put(&q->locked.names, copy, name_len, (void *)(uintptr_t)(q->locked.n_lanes + 1), NULL) != LI_OK) {
-        lii_free(&q->allocator, copy);
-        return LI_E_NOMEM;
-    }
-    *number = (uint32_t)q->locked.n_lanes++;
-    pthread_mutex_lock(&q->in.lock);
-    q->in.n_lanes = q->locked.n_lanes;
-    pthread_mutex_unlock(&q->in.lock);
-    l = &q->locked.lanes[*number];
-    memset(l, 0, sizeof *l);
-    lii_heap_init(&l->retries, &q->allocator);
-    lii_set_init(&l->later, &q->allocator);
-    l->name = copy;
-    l->name_len = (uint32_t)name_len;
-    return LI_OK;
-}
-
-static LII_COLD li_status queue_lane(void *self, const char *name, size_t name_len, uint32_t *number, li_error *err)
-{
-    lii_memory_queue *q = self;
-    size_t len = lii_len(name, name_len);
-    li_status status = LI_OK;
-    uintptr_t found;
-
-    if (len > UINT32_MAX)
-        return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, "the function's name is too long for the event queue (%zu bytes)", len);
-    pthread_mutex_lock(&q->lock);
-    found = (uintptr_t)lii_table_get(&q->locked.names, name, len);
-    if (found != 0)
-        *number = (uint32_t)(found - 1);
-    else
-        status = lane_new_locked(q, name, len, number);
-    pthread_mutex_unlock(&q->lock);
-    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, name, len,
-                    "out of memory for the event queue of another function");
-}
-
-static LII_COLD void queue_lanes(void *self, void (*each)(void *user, uint32_t lane, const char *name, size_t name_len),
-                        void *user)
-{
-    lii_memory_queue *q = self;
-    const char *name;
-    size_t i = 0, len;
-
-    for (;;) {
-        pthread_mutex_lock(&q->lock);
-        lii_memory_gather(q);
-        while (i < q->locked.n_lanes && q->locked.lanes[i].pending + q->locked.lanes[i].leased == 0)
-            i++;
-        name = i < q->locked.n_lanes ? q->locked.lanes[i].name : NULL;
-        len = name ? q->locked.lanes[i].name_len : 0;
-        pthread_mutex_unlock(&q->lock);
-        if (name == NULL)
-            return;
-        each(user, (uint32_t)i++, name, len);
-    }
 }
 
 /* ---- the table: out */
@@ -283,16 +202,13 @@ static LII_COLD void queue_stats(void *self, uint32_t number, li_queue_stats *st
 {
     lii_memory_queue *q = self;
     li_queue_stats s = { sizeof s, 0, 0, 0, 0 };
-    size_t i;
 
     pthread_mutex_lock(&q->lock);
     lii_memory_gather(q);
     if (number == UINT32_MAX) {
-        for (i = 0; i < q->locked.n_lanes; i++) {
-            s.pending += q->locked.lanes[i].pending;
-            s.leased += q->locked.lanes[i].leased;
-            s.bytes += q->locked.lanes[i].bytes;
-        }
+        s.leased = q->locked.n_leased;
+        s.pending = q->locked.events_arrived - atomic_load(&q->locked.events_gone) - s.leased;
+        s.bytes = q->locked.bytes_arrived - atomic_load(&q->locked.bytes_gone);
     } else if (number < q->locked.n_lanes) {
         lii_memory_lane *l = &q->locked.lanes[number];
 
@@ -354,10 +270,10 @@ static LII_COLD void queue_free(void *self)
 }
 
 static const li_queue_ops memory_ops = {
-    sizeof(li_queue_ops), 1, LI_QUEUE_ORDERED | LI_QUEUE_AT_ONCE, "memory", queue_open, queue_lane, queue_lanes,
+    sizeof(li_queue_ops), 1, LI_QUEUE_ORDERED | LI_QUEUE_AT_ONCE, "memory", queue_open, lii_memory_open_lane, lii_memory_lanes,
     lii_memory_put, queue_take, queue_next_due, queue_ack, queue_delay, NULL, queue_extend, queue_stats, queue_close, queue_free,
     lii_memory_take_id, lii_memory_each, NULL, NULL, NULL, lii_memory_pin_lease, lii_memory_unpin, NULL, NULL, NULL, NULL,
-    lii_memory_count, lii_memory_list, lii_memory_get, lii_memory_note_error, queue_replace
+    lii_memory_count, lii_memory_list, lii_memory_get, lii_memory_note_error, queue_replace, lii_memory_forget_lane
 };
 
 LII_COLD li_status li_queue_memory_new(const li_allocator *allocator, li_queue *queue)
@@ -393,10 +309,10 @@ LII_COLD li_status li_queue_memory_new(const li_allocator *allocator, li_queue *
 
 /* ---- the waiting events that are not in a lane's list */
 
-/* Returns 0 if the event is no retry, or if the heap cannot grow. */
+/* Returns 0 if the event is no retry, or if the heap cannot grow. Tenants use no heap, because each would cost a kilobyte. */
 static int wait_in_heap(lii_memory_lane *l, lii_memory_event *e)
 {
-    if (e->header.function_failures == 0)
+    if (e->header.function_failures == 0 || l->has_tenant)
         return 0;
     e->retry.place = 0;
     return lii_heap_set(&l->retries, &e->retry, e->header.due_ms, e->sequence) == LI_OK;

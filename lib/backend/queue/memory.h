@@ -73,7 +73,10 @@ typedef struct lii_memory_lane {
     uint64_t pending;
     uint64_t leased;
     uint64_t bytes;
-    char *name;
+    char *name;                  /* NULL: the number is free */
+    uint32_t next_free;          /* its number + 1; 0: none */
+    uint16_t n_readers;          /* of the name, without the lock */
+    uint16_t has_tenant;
 } lii_memory_lane;
 
 typedef struct lii_memory_pin lii_memory_pin;
@@ -130,6 +133,10 @@ typedef struct lii_memory_queue {
         lii_memory_lane *lanes;
         size_t n_lanes;
         size_t cap_lanes;
+        uint32_t free_lane;      /* its number + 1; 0: none */
+        uint32_t n_leased;
+        uint64_t events_arrived; /* in the lanes, ever */
+        uint64_t bytes_arrived;
         lii_memory_slot *slots;
         uint32_t n_slots;
         uint32_t cap_slots;
@@ -232,6 +239,11 @@ static inline void lii_memory_gather(lii_memory_queue *queue)
     if (atomic_load_explicit(&queue->in.chain.first, memory_order_relaxed) != NULL)
         lii_memory_arrive(queue);
 }
+
+/* ---- memory_lanes.c: the methods that name, list and forget lanes */
+li_status lii_memory_open_lane(void *self, const char *name, size_t name_len, uint32_t *number, li_error *err);
+void lii_memory_lanes(void *self, void (*each)(void *user, uint32_t lane, const char *name, size_t name_len), void *user);
+li_status lii_memory_forget_lane(void *self, uint32_t number);
 
 /* ---- memory_lease.c: the methods pin and unpin */
 int lii_memory_is_kept(lii_memory_queue *queue, const lii_memory_event *event); /* it left: 1: its last pin recycles it */

@@ -138,6 +138,7 @@ static inline void lii_memory_lease_begin(lii_memory_queue *q, lii_memory_lane *
     s->until_ms = until_ms;
     lii_memory_lease_link(q, l, number);
     l->leased++;
+    q->locked.n_leased++;
     memset(lease, 0, sizeof *lease);
     lease->header = &e->header;
     lease->payload = lii_memory_payload(e);
@@ -170,6 +171,7 @@ static inline lii_memory_event *lii_memory_lease_end(lii_memory_queue *q, lii_me
     s->next = q->locked.free_slot;
     q->locked.free_slot = number;
     l->leased--;
+    q->locked.n_leased--;
     return e;
 }
 

@@ -273,6 +273,8 @@ static void follow_dates_locked(lii_memory_lane *l, int64_t offset_ms)
         lii_memory_event *e = lii_memory_event_of(node);
         uint64_t due_ms = lii_due_by_date(&e->header, lii_tail_date(lii_memory_tail(e), e->header.tail_len), offset_ms);
 
+        if (e->header.due_ms >= LI_QUEUE_PARKED_MS && due_ms < LI_QUEUE_PARKED_MS)
+            due_ms += LI_QUEUE_PARKED_MS;
         cursor = lii_set_position(node);
         if (due_ms == e->header.due_ms)
             continue;

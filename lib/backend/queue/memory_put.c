@@ -167,6 +167,10 @@ static lii_memory_event *arrive_locked(lii_memory_queue *q)
     lii_memory_event *first = atomic_load_explicit(&in->first, memory_order_relaxed);
 
     chain_fetch(in);
+    if (first != NULL) {
+        q->locked.events_arrived += in->n;
+        q->locked.bytes_arrived += in->n_bytes;
+    }
     if (first != NULL && !in->is_mixed) {
         lii_memory_lane *l = &q->locked.lanes[in->lane];
 
@@ -392,6 +396,8 @@ static LII_COLD void enter(lii_memory_queue *q, lii_memory_event *first)
 
         next = e->next;
         e->sequence = ++in->sequence;
+        q->locked.events_arrived++;
+        q->locked.bytes_arrived += lii_memory_bytes(e);
         lii_memory_wait_new(l, e);
         if (l->last == e && e->header.due_ms > in->last_due_ms)
             in->last_due_ms = e->header.due_ms;
