@@ -128,7 +128,7 @@ typedef struct li_job {
     uint64_t sequence;      /* orders the failed jobs that have the same first_sent_ms */
     const char *tenant;     /* "" for none */
     li_slice order_key;     /* empty if it has none */
-    li_id waits_for;        /* from li_job_get: the first job with its order key, if that is another; otherwise all zero */
+    li_id waits_for; /* from li_job_get: the first job with its order key, if that is another; otherwise all zero */
 } li_job;
 
 typedef void (*li_job_visitor)(void *user, const li_job *job);

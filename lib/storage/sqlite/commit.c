@@ -27,15 +27,20 @@ void lii_sq_ask_locked(lii_sq *q, lii_sq_request *r)
         pthread_cond_signal(&q->work);
 }
 
+void lii_sq_count_change_locked(lii_sq *q)
+{
+    q->locked.changed++;
+    if (q->locked.is_waiting == WAITS_FOR_ANY && !q->locked.is_committing)
+        pthread_cond_signal(&q->work);
+}
+
 void lii_sq_changed_locked(lii_sq *q, lii_sq_event *e)
 {
     if (e->flags & LII_SQ_DIRTY)
         return;
     e->flags |= LII_SQ_DIRTY;
     LII_LIST_ADD(q->locked.dirty_first, q->locked.dirty_last, e);
-    q->locked.changed++;
-    if (q->locked.is_waiting == WAITS_FOR_ANY && !q->locked.is_committing)
-        pthread_cond_signal(&q->work);
+    lii_sq_count_change_locked(q);
 }
 
 /* ---- a commit: take, write, answer */
@@ -66,6 +71,13 @@ static void take_changes_locked(lii_sq *q)
         if (!(e->flags & LII_SQ_GONE))
             e->flags |= LII_SQ_STATE_ROW;
     }
+    if (!q->locked.dirty_first)  /* a lane's row must not go before the rows of its events */
+        lii_sq_lanes_take_locked(q);
+}
+
+static int has_taken_changes(const lii_sq *q)
+{
+    return q->db.n_changes > 0 || q->db.n_leaving > 0;
 }
 
 static lii_sq_request *take_requests_locked(lii_sq *q, uint64_t *bytes)
@@ -99,6 +111,8 @@ static void changes_done_locked(lii_sq *q)
             lii_sq_event_free(q, q->db.changes[i].event);
     }
     q->db.n_changes = 0;
+    lii_sq_lanes_deleted_locked(q);
+    q->locked.written = q->locked.taken;
 }
 
 /* Accepted: into its lane; its bytes stay in memory as far as the cache goes. */
@@ -109,6 +123,8 @@ static void enter_locked(lii_sq *q, lii_sq_event *e)
     q->locked.cached += lii_sq_bytes(e);
     lii_sq_unload_locked(q, e, e->header.accepted_ms);
     lane->is_stored = 1;
+    lane->n_holds--;
+    q->locked.n_putting--;
     lii_sq_wait_locked(q, e);
 }
 
@@ -116,6 +132,8 @@ static void leave_locked(lii_sq *q, lii_sq_event *e)
 {
     lii_sq_lane *lane = &q->locked.lanes[e->header.lane];
 
+    lane->n_holds--;
+    q->locked.n_putting--;
     lane->bytes -= lii_sq_bytes(e);
     q->locked.bytes -= lii_sq_bytes(e);
     q->locked.events--;
@@ -201,7 +219,7 @@ static li_status judge(lii_sq *q, lii_sq_request *requests, int rc, int is_late)
     for (r = requests; r && status == LI_E_NOSPC; r = r->next)
         lii_sq_refused(q, r->bytes);
     fail_all(q, requests, is_late && status != LI_E_NOSPC ? LI_E_UNKNOWN : status);
-    if (atomic_load(&q->is_broken) || q->db.n_changes == 0)
+    if (atomic_load(&q->is_broken) || !has_taken_changes(q))
         return status;
     rc = lii_sq_transaction(q, NULL, &is_late);
     if (rc == SQLITE_IOERR_FSYNC || rc == SQLITE_IOERR_DIR_FSYNC)
@@ -246,7 +264,7 @@ static void checkpoint(lii_sq *q)
 
 static int has_work_locked(const lii_sq *q)
 {
-    return q->locked.first || q->locked.dirty_first;
+    return q->locked.first || q->locked.dirty_first || q->locked.forgotten_lane != 0;
 }
 
 /* Callers that wait have made the last commits: the next one is left to them. */
@@ -405,9 +423,10 @@ void lii_sq_commit(lii_sq *q)
     requests = take_requests_locked(q, &bytes);
     take_changes_locked(q);
     pthread_mutex_unlock(&q->lock);
+    lii_sq_raise_schema(q, requests);
     if (atomic_load(&q->is_broken)) {
         fail_all(q, requests, LI_E_IO);
-    } else if (requests || q->db.n_changes > 0) {
+    } else if (requests || has_taken_changes(q)) {
         if (bytes > 0)
             has_room = lii_sq_has_room(q, bytes);
         for (r = requests; r && !has_room; r = r->next)
@@ -445,7 +464,7 @@ void lii_sq_flush(lii_sq *q)
     pthread_mutex_lock(&q->lock);
     asked = q->locked.asked;
     changed = q->locked.changed;
-    while (q->locked.settled < asked || q->locked.taken < changed || q->locked.is_failing) {
+    while (q->locked.settled < asked || q->locked.written < changed || q->locked.is_failing) {
         if (!lii_sq_turn_locked(q)) {
             lii_sq_idle_wait_locked(q);
             continue;

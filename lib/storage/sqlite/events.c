@@ -57,48 +57,6 @@ void lii_sq_unload_locked(lii_sq *q, lii_sq_event *e, uint64_t now_ms)
     e->data = NULL;
 }
 
-static li_status lane_room_locked(lii_sq *q)
-{
-    lii_sq_lane *lanes;
-
-    if (q->locked.n_lanes >= UINT32_MAX - 1)
-        return LI_E_NOMEM;
-    lanes = lii_grow(&q->allocator, q->locked.lanes, &q->locked.cap_lanes, q->locked.n_lanes + 1, sizeof *lanes);
-    if (!lanes)
-        return LI_E_NOMEM;
-    q->locked.lanes = lanes;
-    return LI_OK;
-}
-
-li_status lii_sq_lane_locked(lii_sq *q, const char *name, size_t len, uint32_t *number)
-{
-    uintptr_t found = (uintptr_t)lii_table_get(&q->locked.names, name, len);
-    lii_sq_lane *lane;
-    char *copy;
-
-    if (found != 0) {
-        *number = (uint32_t)(found - 1);
-        return LI_OK;
-    }
-    if (lane_room_locked(q) != LI_OK)
-        return LI_E_NOMEM;
-    copy = lii_copy_text(&q->allocator, name, len);
-    if (!copy)
-        return LI_E_NOMEM;
-    if (lii_table_put(&q->locked.names, copy, len, (void *)(uintptr_t)(q->locked.n_lanes + 1), NULL) != LI_OK) {
-        lii_free(&q->allocator, copy);
-        return LI_E_NOMEM;
-    }
-    *number = (uint32_t)q->locked.n_lanes++;
-    lane = &q->locked.lanes[*number];
-    memset(lane, 0, sizeof *lane);
-    lii_set_init(&lane->events, &q->allocator);
-    lii_heap_init(&lane->leased, &q->allocator);
-    lane->name = copy;
-    lane->name_len = (uint32_t)len;
-    return LI_OK;
-}
-
 /* The marks of these leases may be written over from now on. */
 void lii_sq_slots_free_locked(lii_sq *q, uint32_t number)
 {

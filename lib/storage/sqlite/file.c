@@ -169,7 +169,12 @@ static li_status migrate(lii_sq *q, sqlite3 *db, li_error *err)
     if (status != LI_OK)
         return lii_sq_error(q, db, "reading its schema", err);
     q->schema_before = (int)version;
-    if (version == LII_SQ_SCHEMA)
+    if (version > LII_SQ_SCHEMA_TENANTS) /* only the log has that version, so lii_sq_look has not seen it */
+        return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_SQLITE_NEWER, q->path, LI_Z,
+                        "%s has schema version %lld, but this library supports version %d; it was not changed. Use the library that wrote "
+                        "it, or a newer one", q->path, (long long)version, LII_SQ_SCHEMA_TENANTS);
+    q->db.has_tenants_schema = version == LII_SQ_SCHEMA_TENANTS; /* lii_sq_log_open puts it into FILE */
+    if (version >= LII_SQ_SCHEMA)
         return LI_OK;
     status = lii_sq_run(db, "BEGIN IMMEDIATE");
     for (; status == LI_OK && version < LII_SQ_SCHEMA; version++)
@@ -365,6 +370,8 @@ static li_status prepare(lii_sq *q, li_error *err)
         { &s->unset, "DELETE FROM setting WHERE tab = ? AND key = ?" },
         { &s->key, "INSERT OR REPLACE INTO idempotency(lane, key, id, accepted_ms, sum) VALUES(?, ?, ?, ?, ?)" },
         { &s->old_keys, "DELETE FROM idempotency WHERE accepted_ms < ?" },
+        { &s->drop_lane, "DELETE FROM lane WHERE id = ?" },
+        { &s->drop_lane_keys, "DELETE FROM idempotency WHERE lane = ?" },
         { &s->pages, "PRAGMA page_count" },
         { &s->free_pages, "PRAGMA freelist_count" },
         { &s->sweep_end, "SELECT seq FROM outcome WHERE seq >= ? ORDER BY seq LIMIT 1 OFFSET ?" },

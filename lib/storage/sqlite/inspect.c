@@ -68,10 +68,10 @@ static li_status check_kind(inspector *in, li_error *err)
         return status;
     if (application != LII_SQ_APPLICATION)
         return lii_fail(err, LI_E_CORRUPT, LI_DETAIL_SQLITE_FOREIGN, in->q.path, LI_Z, "%s is not a lambdainvoke queue file", in->q.path);
-    if (schema > LII_SQ_SCHEMA)
+    if (schema > LII_SQ_SCHEMA_TENANTS)
         return lii_fail(err, LI_E_NOTSUP, LI_DETAIL_SQLITE_NEWER, in->q.path, LI_Z,
                         "%s has schema version %llu, but this library supports version %d",
-                        in->q.path, (unsigned long long)schema, LII_SQ_SCHEMA);
+                        in->q.path, (unsigned long long)schema, LII_SQ_SCHEMA_TENANTS);
     in->report.schema = (uint32_t)schema;
     /* A table `meta` that is damaged must not keep the events from being exported. */
     return lii_sq_byte_order_check(&in->q, in->db, NULL) == LI_E_NOTSUP ? lii_sq_byte_order_check(&in->q, in->db, err) : LI_OK;
@@ -307,7 +307,7 @@ static li_status one_event(inspector *in, sqlite3_stmt *st)
         say(in, "event %llu: its attempt counters are damaged or belong to another event; the event itself is intact",
             (unsigned long long)seq);
     header.accepted_ms = lii_shift_ms(header.accepted_ms, in->steady.offset_ms);
-    header.due_ms = lii_shift_ms(header.due_ms, in->steady.offset_ms);
+    header.due_ms = lii_shift_ms(header.due_ms - lii_sq_parking(header.due_ms), in->steady.offset_ms) + lii_sq_parking(header.due_ms);
     in->report.events++;
     in->report.bytes += header.payload_len;
     lane = lane_name(in, header.lane, &lane_len, &names);

@@ -1,5 +1,5 @@
-/* keys.c - idempotency keys: written with the events that have them, kept for their window, told when the file is opened. Unique keys are
- * stored only in their events, and told then too. */
+/* keys.c - idempotency keys: written with the events that have them, kept for their window, told when the file is opened. Unique keys and
+ * order keys are stored only in their events, and told then too. */
 #include <string.h>
 
 #include "base/tail.h"
@@ -44,13 +44,17 @@ static li_status tell(lii_sq *q, sqlite3_stmt *st)
     uint64_t accepted_ms = (uint64_t)sqlite3_column_int64(st, 3), now_ms = q->host->now_ms(q->host->engine);
     li_id id;
 
-    if (lane >= q->locked.n_lanes || key.len == 0 || sqlite3_column_bytes(st, 2) != (int)sizeof id ||
+    if (lane >= q->locked.n_lanes || !q->locked.lanes[lane].name || key.len == 0 || sqlite3_column_bytes(st, 2) != (int)sizeof id ||
         (uint32_t)sqlite3_column_int64(st, 4) != sum_of(q, lane, key, bytes, accepted_ms))
         return LI_OK;
     memcpy(id.bytes, bytes, sizeof id.bytes);
     q->db.has_keys = 1;
-    /* in the future: the wall clock has gone back */
-    return q->host->key(q->host->engine, lane, key.ptr, key.len, &id, accepted_ms < now_ms ? accepted_ms : now_ms);
+    if (accepted_ms > now_ms)    /* the wall clock has gone back */
+        accepted_ms = now_ms;
+    pthread_mutex_lock(&q->lock);
+    lii_sq_lane_note_key(&q->locked.lanes[lane], accepted_ms);
+    pthread_mutex_unlock(&q->lock);
+    return q->host->key(q->host->engine, lane, key.ptr, key.len, &id, accepted_ms);
 }
 
 li_status lii_sq_keys_tell(lii_sq *q)
@@ -84,6 +88,20 @@ li_status lii_sq_unique_key_tell(lii_sq *q, const li_event_header *h, const char
         return LI_OK;
     pthread_mutex_unlock(&q->lock);      /* the host has a lock of its own, which is taken before ours */
     status = q->host->unique_key(q->host->engine, h->lane, key.ptr, key.len, &h->id);
+    pthread_mutex_lock(&q->lock);
+    return status;
+}
+
+li_status lii_sq_order_key_tell(lii_sq *q, const li_event_header *h, const char *tail)
+{
+    const li_queue_host *host = q->host;
+    int has_member = host->size >= offsetof(li_queue_host, order_key) + sizeof host->order_key;
+    li_status status;
+
+    if (!has_member || !host->order_key || !lii_tail_seek(tail, h->tail_len, LI_TAIL_ORDER_KEY).ptr)
+        return LI_OK;
+    pthread_mutex_unlock(&q->lock);
+    status = host->order_key(host->engine, h, tail);
     pthread_mutex_lock(&q->lock);
     return status;
 }

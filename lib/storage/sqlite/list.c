@@ -28,20 +28,20 @@ void lii_sq_stats(void *self, uint32_t number, li_queue_stats *stats)
 {
     lii_sq *q = self;
     li_queue_stats s = { sizeof s, 0, 0, 0, 0 };
-    size_t i;
 
     pthread_mutex_lock(&q->lock);
-    for (i = number == UINT32_MAX ? 0 : number; i < q->locked.n_lanes; i++) {
-        const lii_sq_lane *lane = &q->locked.lanes[i];
+    if (number == UINT32_MAX) {
+        s.pending = q->locked.events - q->locked.n_putting - q->locked.n_leased;
+        s.leased = q->locked.n_leased;
+        s.bytes = q->locked.bytes;
+    } else if (number < q->locked.n_lanes) {
+        const lii_sq_lane *lane = &q->locked.lanes[number];
 
-        s.pending += lii_set_n_waiting(&lane->events);
-        s.leased += lane->leased.count;
-        s.bytes += lane->bytes;
-        if (number == UINT32_MAX)
-            continue;
+        s.pending = lii_set_n_waiting(&lane->events);
+        s.leased = lane->leased.count;
+        s.bytes = lane->bytes;
         if (lane->events.count > 0 && lii_stats_want_oldest(stats))
             s.oldest_accepted_ms = lii_set_oldest_ms(&lane->events);
-        break;
     }
     pthread_mutex_unlock(&q->lock);
     lii_options_write(stats, &s, sizeof s);

@@ -17,6 +17,7 @@ typedef struct loader {
     size_t n_marks;
     lii_buf damaged;             /* uint64_t seq, one each */
     uint64_t n_intact;           /* rows of the quarantine that can be restored */
+    li_status hold_status;
     uint64_t max_seq;
     uint64_t now_ms;
     const lii_dates *dates;      /* NULL: there are no steps of the clock to follow */
@@ -179,16 +180,18 @@ static li_status take_outcome(lii_sq *q, lii_sq_event *e, sqlite3_stmt *st)
     return LI_OK;
 }
 
-/* Reports the event's unique key. In a file of schema 1, its idempotency key is also only inside the event. */
+/* Reports the event's unique key and its order key. In a file of schema 1, its idempotency key is also only inside the event. */
 static li_status take_key(lii_sq *q, const lii_sq_event *e, sqlite3_stmt *st)
 {
     const char *data = sqlite3_column_blob(st, 2);
+    li_status status;
 
     if (e->header.tail_len == 0)
         return LI_OK;
     if (q->schema_before == 1)
         return lii_sq_status(lii_sq_key_write(q, &e->header, data + e->header.payload_len));
-    return lii_sq_unique_key_tell(q, &e->header, data + e->header.payload_len);
+    status = lii_sq_unique_key_tell(q, &e->header, data + e->header.payload_len);
+    return status == LI_OK ? lii_sq_order_key_tell(q, &e->header, data + e->header.payload_len) : status;
 }
 
 /* Put the event into its lane, where it waits. */
@@ -207,6 +210,7 @@ static li_status take_row(loader *l, sqlite3_stmt *st)
 {
     lii_sq *q = l->q;
     uint32_t more = 0;
+    uint64_t parking_ms;
     li_status status;
     lii_sq_event *e;
 
@@ -215,9 +219,12 @@ static li_status take_row(loader *l, sqlite3_stmt *st)
     if (!e)
         return status;
     take_state(q, e, st, &more);
+    parking_ms = lii_sq_parking(e->header.due_ms);
+    e->header.due_ms -= parking_ms;
     keep_to_clock(l->now_ms, &e->header, more >> 8);
+    e->header.due_ms += parking_ms;
     if (l->dates)
-        e->header.due_ms = lii_due_by_date(&e->header, e->date_ms, l->offset_ms);
+        e->header.due_ms = lii_sq_due_by_date(e, l->offset_ms);
     lii_sq_unload_locked(q, e, l->now_ms);
     status = take_outcome(q, e, st);
     if (status == LI_OK)
@@ -256,29 +263,34 @@ static li_status each_row(lii_sq *q, const char *sql, li_status (*take)(loader *
     return status;
 }
 
-/* Lanes keep their numbers; a number that was never written has no lane. */
 static li_status take_lane(loader *l, sqlite3_stmt *st)
 {
-    lii_sq *q = l->q;
     uint64_t id = (uint64_t)sqlite3_column_int64(st, 0);
-    const char *name = sqlite3_column_blob(st, 1);
-    size_t len = (size_t)sqlite3_column_bytes(st, 1);
-    uint32_t number;
-    li_status status;
-    char gap[24];
+    li_slice name = lii_sq_column(st, 1);
 
-    if (id > UINT32_MAX / 2 || (uint32_t)sqlite3_column_int64(st, 2) != lii_crc(&q->crc, (uint32_t)id, name, len))
+    if (id > UINT32_MAX / 2 || (uint32_t)sqlite3_column_int64(st, 2) != lii_crc(&l->q->crc, (uint32_t)id, name.ptr, name.len))
         return LI_E_CORRUPT;
-    while (q->locked.n_lanes < id) {        /* made by name, never put into */
-        snprintf(gap, sizeof gap, "/%zu", q->locked.n_lanes);
-        status = lii_sq_lane_locked(q, gap, strlen(gap), &number);
-        if (status != LI_OK)
-            return status;
-    }
-    status = lii_sq_lane_locked(q, name ? name : "", len, &number);
-    if (status == LI_OK && number == id)
-        q->locked.lanes[number].is_stored = 1;
-    return status == LI_OK && number != id ? LI_E_CORRUPT : status;
+    return lii_sq_lane_load_locked(l->q, (uint32_t)id, name);
+}
+
+static void hold_lane(void *user, const lii_quarantined *row)
+{
+    loader *l = user;
+
+    if (l->hold_status == LI_OK)
+        l->hold_status = lii_sq_lane_hold_locked(l->q, row);
+}
+
+/* A quarantined row has only the number of its lane, so that number must keep its meaning. */
+static li_status hold_quarantined_lanes(loader *l, li_error *err)
+{
+    lii_sq *q = l->q;
+
+    if (lii_sq_quarantine_walk(q, q->db.writer, 0, SIZE_MAX, hold_lane, l) != LI_OK)
+        return lii_sq_error(q, q->db.writer, "reading it", err);
+    if (l->hold_status != LI_OK)
+        return lii_fail(err, l->hold_status, LI_DETAIL_NONE, q->path, LI_Z, "out of memory for the events of %s", q->path);
+    return LI_OK;
 }
 
 static li_status refuse_if_intact(loader *l, sqlite3_stmt *st)
@@ -365,9 +377,14 @@ static li_status load(loader *l, li_error *err)
     if (status != LI_OK)
         return lii_fail(err, status, LI_DETAIL_NONE, NULL, 0, "the idempotency keys of %s: %s", q->path, li_strerror(status));
     snprintf(opened, sizeof opened, "%llu", (unsigned long long)q->opened + 1);
-    if (set_aside(l) != LI_OK || lii_sq_meta_set(q->db.writer, "opened", opened, strlen(opened)) != LI_OK ||
-        lii_sq_run(q->db.writer, "COMMIT") != LI_OK)
+    if (set_aside(l) != LI_OK || lii_sq_meta_set(q->db.writer, "opened", opened, strlen(opened)) != LI_OK)
         return lii_sq_error(q, q->db.writer, "opening it", err);
+    status = hold_quarantined_lanes(l, err);
+    if (status != LI_OK)
+        return status;
+    if (lii_sq_run(q->db.writer, "COMMIT") != LI_OK)
+        return lii_sq_error(q, q->db.writer, "opening it", err);
+    lii_sq_lanes_loaded_locked(q);
     q->opened++;
     lii_sq_marks_begin(q);
     q->locked.next_seq = l->max_seq + 1;

@@ -84,12 +84,12 @@ static li_status read_header(const char *path, const unsigned char *h, int64_t n
             "%s is not a lambdainvoke queue file (or its first page is damaged); it was not changed. Use another file, or run: "
             "lambdainvoke queue check FILE",
             path);
-    if (schema > LII_SQ_SCHEMA)
+    if (schema > LII_SQ_SCHEMA_TENANTS)
         return lii_fail(
             err, LI_E_NOTSUP, LI_DETAIL_SQLITE_NEWER, path, LI_Z,
             "%s has schema version %u, but this library supports version %d; it was not changed. Use the library that wrote "
             "it, or a newer one",
-            path, schema, LII_SQ_SCHEMA);
+            path, schema, LII_SQ_SCHEMA_TENANTS);
     out->page_bytes = (uint32_t)h[16] << 8 | h[17];
     if (out->page_bytes == 1)
         out->page_bytes = 65536;

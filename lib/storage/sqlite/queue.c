@@ -46,6 +46,7 @@ static uint64_t lease_begin_locked(lii_sq *q, lii_sq_event *e, uint64_t until_ms
     LII_ASSERT(e->slot == 0 && !(e->flags & LII_SQ_GONE));
     LII_ASSERT(number < q->locked.cap_slots);
     q->locked.n_held++;
+    q->locked.n_leased++;
     q->locked.slots[number].event = e;
     q->locked.slots[number].generation++;
     q->locked.slots[number].next = 0;
@@ -76,6 +77,9 @@ static void lease_end_locked(lii_sq *q, lii_sq_event *e, int is_change)
     LII_ASSERT(e->slot != 0 && slot->event == e);    /* so a repeated ack or delay finds no lease */
     lii_set_remove(&lane->events, &e->node);
     lii_heap_remove(&lane->leased, &e->lease);
+    if (lane->has_tenant && lane->leased.count == 0) /* an empty heap would cost each tenant a kilobyte */
+        lii_heap_fini(&lane->leased);
+    q->locked.n_leased--;
     slot->event = NULL;
     if (is_change) {
         slot->next = e->old_slots;
@@ -102,7 +106,7 @@ static void expire_locked(lii_sq *q, lii_sq_lane *lane, uint64_t now_ms)
     }
 }
 
-/* ---- opening, lanes */
+/* ---- opening */
 
 static li_status queue_open(void *self, const li_queue_host *host, li_error *err)
 {
@@ -132,40 +136,6 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
     return status;
 }
 
-static li_status queue_lane(void *self, const char *name, size_t name_len, uint32_t *number, li_error *err)
-{
-    lii_sq *q = self;
-    size_t len = lii_len(name, name_len);
-    li_status status;
-
-    if (len > 100000)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0, "the function's name is too long for the event queue (%zu bytes)", len);
-    pthread_mutex_lock(&q->lock);
-    status = lii_sq_lane_locked(q, name, len, number);
-    pthread_mutex_unlock(&q->lock);
-    return status == LI_OK ? LI_OK : lii_fail(err, status, LI_DETAIL_NONE, name, len,
-                    "out of memory for the event queue of another function");
-}
-
-static void queue_lanes(void *self, void (*each)(void *user, uint32_t lane, const char *name, size_t name_len), void *user)
-{
-    lii_sq *q = self;
-    size_t i = 0, len;
-    const char *name;
-
-    for (;;) {
-        pthread_mutex_lock(&q->lock);
-        while (i < q->locked.n_lanes && q->locked.lanes[i].events.count == 0)
-            i++;
-        name = i < q->locked.n_lanes ? q->locked.lanes[i].name : NULL;
-        len = name ? q->locked.lanes[i].name_len : 0;
-        pthread_mutex_unlock(&q->lock);
-        if (!name)
-            return;
-        each(user, (uint32_t)i++, name, len);
-    }
-}
-
 /* ---- in */
 
 static li_status check_room_locked(lii_sq *q, const li_queue_event *events, size_t n, uint64_t bytes, li_error *err)
@@ -173,7 +143,7 @@ static li_status check_room_locked(lii_sq *q, const li_queue_event *events, size
     size_t i;
 
     for (i = 0; i < n; i++)
-        if (events[i].header.lane >= q->locked.n_lanes)
+        if (events[i].header.lane >= q->locked.n_lanes || q->locked.lanes[events[i].header.lane].state != LII_SQ_LANE_OPEN)
             return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
                             "invalid lane number %u: pass a number that the queue's lane() returned", events[i].header.lane);
     return lii_room_for(q->host, q->locked.events, q->locked.bytes, n, bytes, err);
@@ -185,10 +155,17 @@ static void put_locked(lii_sq *q, lii_sq_request *r)
 
     for (i = 0; i < r->n; i++) {
         lii_sq_event *e = r->events[i];
+        lii_sq_lane *lane = &q->locked.lanes[e->header.lane];
+        const char *tail = e->data ? e->data + e->header.payload_len : NULL;
 
         e->seq = q->locked.next_seq++;
-        q->locked.lanes[e->header.lane].bytes += lii_sq_bytes(e);
+        lane->bytes += lii_sq_bytes(e);
+        lane->n_holds++;
+        if (lii_tail_seek(tail, e->header.tail_len, LI_TAIL_IDEMPOTENCY_KEY).len > 0)
+            lii_sq_lane_note_key(lane, e->header.accepted_ms);
+        r->needs_tenants_schema |= lii_sq_needs_tenants_schema(lane, &e->header, tail);
     }
+    q->locked.n_putting += r->n;
     q->locked.events += r->n;
     q->locked.bytes += r->bytes;
     if (q->locked.receipt && pthread_equal(q->locked.receipt_thread, pthread_self())) {
@@ -308,6 +285,7 @@ static void set_aside_locked(lii_sq *q, lii_sq_event *e)
     r->seq = e->seq;
     r->at_ms = q->host->now_ms(q->host->engine);
     r->record = "sum";
+    lane->n_holds++;             /* the quarantined row needs the lane's name */
     lease_end_locked(q, e, 0);
     lane->bytes -= lii_sq_bytes(e);
     q->locked.bytes -= lii_sq_bytes(e);
@@ -648,6 +626,7 @@ static void queue_close(void *self)
     for (; q->db.n_changes > 0; q->db.n_changes--)     /* of a disk that did not take them */
         if (q->db.changes[q->db.n_changes - 1].flags & LII_SQ_GONE)
             lii_sq_event_free(q, q->db.changes[q->db.n_changes - 1].event);
+    q->db.n_leaving = 0;
     lii_sq_events_end(q);
     q->host = NULL;
     pthread_mutex_unlock(&q->lock);
@@ -660,8 +639,8 @@ static void queue_free(void *self)
 }
 
 const li_queue_ops lii_sq_queue_ops = {
-    sizeof(li_queue_ops), 1, LI_QUEUE_DURABLE | LI_QUEUE_ORDERED | LI_QUEUE_UNIQUE_KEYS, "sqlite", queue_open, queue_lane, queue_lanes, queue_put,
-    queue_take, queue_next_due, queue_ack, queue_delay, queue_resolve, queue_extend, lii_sq_stats, queue_close, queue_free,
-    queue_take_id, lii_sq_each, queue_drive, queue_flush, queue_start, NULL, NULL, lii_sq_check, NULL, queue_interrupt, lii_sq_abandon,
-    lii_sq_count, lii_sq_list, lii_sq_get, queue_note_error, queue_replace
+    sizeof(li_queue_ops), 1, LI_QUEUE_DURABLE | LI_QUEUE_ORDERED | LI_QUEUE_UNIQUE_KEYS | LI_QUEUE_ORDER_KEYS, "sqlite", queue_open,
+    lii_sq_open_lane, lii_sq_lanes, queue_put, queue_take, queue_next_due, queue_ack, queue_delay, queue_resolve, queue_extend, lii_sq_stats,
+    queue_close, queue_free, queue_take_id, lii_sq_each, queue_drive, queue_flush, queue_start, NULL, NULL, lii_sq_check, NULL, queue_interrupt,
+    lii_sq_abandon, lii_sq_count, lii_sq_list, lii_sq_get, queue_note_error, queue_replace, lii_sq_forget_lane
 };

@@ -46,10 +46,12 @@
 
 enum {
     LII_SQ_APPLICATION = 0x4C414D49,   /* "LAMI": of the file's header */
-    LII_SQ_SCHEMA = 3,
+    LII_SQ_SCHEMA = 3,                 /* of a new file */
+    LII_SQ_SCHEMA_TENANTS = 4,         /* of a file that has had a tenant or an order key (format.c); the newest that opens */
     LII_SQ_HEAD = 56,                  /* bytes of a head on disk: header, lii_sq_more, sum */
     LII_SQ_ROWS = 8,                   /* events that one statement writes */
     LII_SQ_BATCH = 4096,               /* changes of one transaction */
+    LII_SQ_BATCH_LANES = 1024,         /* forgotten lanes whose rows one transaction deletes */
     LII_SQ_BATCH_BYTES = 8 << 20,
     LII_SQ_LOG_BYTES = 32 << 20,        /* of the log that are written over and over */
     LII_SQ_COMPACT_LOG_BYTES = 4 << 20, /* the same with is_compact */
@@ -108,13 +110,22 @@ typedef struct lii_sq_slot {
     uint32_t next;               /* free, or old_slots */
 } lii_sq_slot;
 
+/* lanes.c describes these states. */
+enum { LII_SQ_LANE_FREE, LII_SQ_LANE_OPEN, LII_SQ_LANE_FORGOTTEN, LII_SQ_LANE_LEAVING };
+
 typedef struct lii_sq_lane {
     lii_event_set events;        /* waiting and leased */
     lii_heap leased;             /* by (end of lease, seq) */
     uint64_t bytes;
-    char *name;
+    uint64_t keys_until_ms;      /* its idempotency keys were accepted before this; 0: it has none */
+    char *name;                  /* NULL: the number is free, or only the quarantine has it */
     uint32_t name_len;
-    int32_t is_stored;           /* has a row in lane */
+    uint32_t n_holds;            /* events that are being put, readers of the name, and rows of the quarantine */
+    uint32_t next;               /* in the list of free or of forgotten lanes: its number + 1; 0: none */
+    uint8_t state;               /* LII_SQ_LANE_* */
+    uint8_t is_listed;           /* in the list of forgotten lanes, even if it has been opened again */
+    uint8_t is_stored;           /* has a row in lane */
+    uint8_t has_tenant;
 } lii_sq_lane;
 
 /* As SQLite writes its numbers. */
@@ -154,6 +165,7 @@ typedef struct lii_sq_request {
     const li_store_change *receipt; /* PUT: a row of the store that is committed together with the events; may be NULL */
     const uint64_t *restored;    /* WRITE: rows that leave the quarantine */
     size_t n_restored;
+    int needs_tenants_schema;    /* PUT: an event has a tenant or an order key */
     size_t n;                    /* of changes, or events */
     lii_sq_event *events[];      /* PUT */
 } lii_sq_request;
@@ -176,7 +188,8 @@ typedef struct lii_sq_gone {
 
 typedef struct lii_sq_statements {
     sqlite3_stmt *begin, *commit, *rollback, *put, *puts, *state, *outcome, *lane, *aside, *drop_events, *drop_states,
-        *drop_outcomes, *setting, *unset, *key, *old_keys, *pages, *free_pages, *sweep_end, *sweep;
+        *drop_outcomes, *setting, *unset, *key, *old_keys, *pages, *free_pages, *sweep_end, *sweep,
+        *drop_lane, *drop_lane_keys;
 } lii_sq_statements;
 
 typedef struct lii_sq_vfs lii_sq_vfs;
@@ -262,6 +275,9 @@ typedef struct lii_sq {
         uint64_t synced_ms;      /* monotonic */
         lii_sq_change *changes;  /* taken and not yet committed */
         size_t n_changes;
+        uint32_t leaving[LII_SQ_BATCH_LANES]; /* forgotten lanes, taken like the changes */
+        size_t n_leaving;
+        int has_tenants_schema;  /* the header of FILE itself has LII_SQ_SCHEMA_TENANTS */
         lii_sq_gone *gone;       /* of them, those whose rows go: in order of number */
         struct {
             lii_sq_event *event;
@@ -302,6 +318,8 @@ typedef struct lii_sq {
         lii_sq_lane *lanes;
         size_t n_lanes;
         size_t cap_lanes;
+        uint32_t free_lane;      /* the first of each list: its number + 1; 0: none */
+        uint32_t forgotten_lane;
         lii_sq_slot *slots;
         uint32_t n_slots;
         uint32_t cap_slots;
@@ -309,6 +327,8 @@ typedef struct lii_sq {
         uint32_t n_held;         /* slots that are not free */
         uint64_t next_seq;
         uint64_t events;         /* waiting, leased and being put */
+        uint64_t n_putting;      /* of them, those that are being put */
+        uint64_t n_leased;
         uint64_t bytes;
         uint64_t cached;         /* of bytes: in memory */
         uint64_t n_unreadable;   /* events with LII_SQ_UNREADABLE */
@@ -318,8 +338,9 @@ typedef struct lii_sq {
         lii_sq_event *dirty_last;
         uint64_t asked;          /* requests ever */
         uint64_t settled;        /* of them, those that a commit has decided */
-        uint64_t changed;        /* changes ever */
+        uint64_t changed;        /* changes ever: of events, and forgotten lanes */
         uint64_t taken;          /* of them, those that a commit has taken */
+        uint64_t written;        /* of those, the ones whose commit has ended */
         uint64_t crowd;          /* requests that the last commits answered, with those that came meanwhile: so many are awaited */
         uint64_t self_served;    /* commits since the committer's last, all made by callers that wait */
         uint64_t commit_us;      /* how long the last commit took */
@@ -340,6 +361,22 @@ typedef struct lii_sq {
     pthread_t committer;
 } lii_sq;
 
+/* Returns the part of a due time that parks its event: LI_QUEUE_PARKED_MS or 0. */
+static inline uint64_t lii_sq_parking(uint64_t due_ms)
+{
+    return due_ms / LI_QUEUE_PARKED_MS == 1 ? LI_QUEUE_PARKED_MS : 0;
+}
+
+/* When an event is due after a step of the clock. A parked event stays parked. */
+static inline uint64_t lii_sq_due_by_date(const lii_sq_event *event, int64_t offset_ms)
+{
+    li_event_header header = event->header;
+    uint64_t parking_ms = lii_sq_parking(header.due_ms);
+
+    header.due_ms -= parking_ms;
+    return lii_due_by_date(&header, event->date_ms, offset_ms) + parking_ms;
+}
+
 /* ---- crc.c */
 void lii_crc_init(lii_crc_table *table);
 uint32_t lii_crc(const lii_crc_table *table, uint32_t crc, const void *data, size_t len); /* CRC-32C; 0 first */
@@ -347,7 +384,8 @@ uint32_t lii_crc(const lii_crc_table *table, uint32_t crc, const void *data, siz
  * seconds and 1; 0: not said. Where the wall clock has gone back since, that counts. */
 static inline uint32_t lii_sq_more(uint8_t lost, uint64_t due_ms, uint64_t now_ms)
 {
-    uint64_t wait_s = due_ms > now_ms ? (due_ms - now_ms + 999) / 1000 : 0;
+    uint64_t own_ms = due_ms - lii_sq_parking(due_ms);
+    uint64_t wait_s = own_ms > now_ms ? (own_ms - now_ms + 999) / 1000 : 0;
 
     return lost | (uint32_t)(wait_s < 0xfffffe ? wait_s + 1 : 0) << 8;
 }
@@ -407,6 +445,7 @@ int lii_sq_log_kind(uint32_t number_of_file, const lii_sq_log *log);
 int lii_sq_log_open(lii_sq *q, int has_log);     /* before anything is written */
 int lii_sq_log_begin(lii_sq *q);                 /* in a transaction; if that fails its caller brings db.number back */
 int lii_sq_log_turn(lii_sq *q, int *is_over);    /* a checkpoint; *is_over: all of the log is in the file */
+int lii_sq_log_drain(lii_sq *q);                 /* a checkpoint that waits for readers, and fails unless all is in the file */
 int lii_sq_log_close(lii_sq *q);                 /* SQLITE_OK: the file is whole when SQLite has closed it */
 
 /* ---- wal.c */
@@ -476,7 +515,9 @@ int lii_sq_transaction(lii_sq *q, lii_sq_request *requests, int *is_late);
 /* ---- keys.c: idempotency keys of accepted events; with db.lock */
 int lii_sq_key_write(lii_sq *q, const li_event_header *header, const char *tail); /* SQLite's status */
 li_status lii_sq_keys_tell(lii_sq *q);           /* to the host, oldest first */
-li_status lii_sq_unique_key_tell(lii_sq *q, const li_event_header *header, const char *tail); /* also with lock, which it opens */
+/* These two also need lock, which they open. */
+li_status lii_sq_unique_key_tell(lii_sq *q, const li_event_header *header, const char *tail);
+li_status lii_sq_order_key_tell(lii_sq *q, const li_event_header *header, const char *tail);
 void lii_sq_keys_forget(lii_sq *q);              /* those that are over */
 
 /* ---- idle.c: somebody's turn ends */
@@ -493,6 +534,7 @@ void lii_sq_flush(lii_sq *q);                  /* until what waits now has been 
 void lii_sq_tidy(lii_sq *q);                   /* without a lock: checkpoints a long log, and shrinks a file that is mostly empty */
 void lii_sq_ask_locked(lii_sq *q, lii_sq_request *request);
 void lii_sq_changed_locked(lii_sq *q, lii_sq_event *event);
+void lii_sq_count_change_locked(lii_sq *q);    /* something waits for a commit, and nobody waits for it */
 li_status lii_sq_drive(lii_sq *q, int is_threaded);
 void lii_sq_note(lii_sq *q, const char *why);
 void lii_sq_break_off(lii_sq *q); /* makes the queue read-only until it is reopened */
@@ -504,9 +546,26 @@ void lii_sq_event_free(lii_sq *q, lii_sq_event *event);
 size_t lii_sq_bytes(const lii_sq_event *event);
 void lii_sq_wait_locked(lii_sq *q, lii_sq_event *event);      /* into its lane */
 void lii_sq_unload_locked(lii_sq *q, lii_sq_event *event, uint64_t now_ms); /* frees its bytes if the cache is over its limit */
-li_status lii_sq_lane_locked(lii_sq *q, const char *name, size_t len, uint32_t *number);
 void lii_sq_slots_free_locked(lii_sq *q, uint32_t first);
 void lii_sq_events_end(lii_sq *q);                            /* all of them, and the lanes */
+
+/* ---- lanes.c */
+li_status lii_sq_open_lane(void *self, const char *name, size_t name_len, uint32_t *number, li_error *err); /* the method lane */
+void lii_sq_lanes(void *self, void (*each)(void *user, uint32_t lane, const char *name, size_t name_len), void *user);
+li_status lii_sq_forget_lane(void *self, uint32_t number);
+void lii_sq_lane_note_key(lii_sq_lane *lane, uint64_t accepted_ms);
+/* While loading, in this order. */
+li_status lii_sq_lane_load_locked(lii_sq *q, uint32_t number, li_slice name); /* numbers must rise. LI_E_CORRUPT: the name is taken */
+li_status lii_sq_lane_hold_locked(lii_sq *q, const lii_quarantined *row);
+void lii_sq_lanes_loaded_locked(lii_sq *q);
+/* A commit calls these in this order, with db.lock. */
+void lii_sq_lanes_take_locked(lii_sq *q);
+int lii_sq_lanes_delete(lii_sq *q);            /* in the transaction, before its puts; returns SQLite's status */
+void lii_sq_lanes_deleted_locked(lii_sq *q);
+
+/* ---- format.c */
+int lii_sq_needs_tenants_schema(const lii_sq_lane *lane, const li_event_header *header, const char *tail);
+void lii_sq_raise_schema(lii_sq *q, lii_sq_request *requests); /* with db.lock, before their transaction; may refuse puts */
 
 /* ---- list.c */
 void lii_sq_each(void *self, uint32_t lane, int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased),

@@ -143,7 +143,7 @@ static void move_dated_locked(lii_sq_lane *lane, int64_t offset_ms)
 
     while ((node = lii_set_after_in(&lane->events, LI_JOB_DUE, UINT64_MAX, cursor)) != NULL) {
         lii_sq_event *e = lii_sq_event_at(node);
-        uint64_t due_ms = lii_due_by_date(&e->header, e->date_ms, offset_ms);
+        uint64_t due_ms = lii_sq_due_by_date(e, offset_ms);
 
         cursor = lii_set_position(node);
         if (due_ms == e->header.due_ms)

@@ -160,6 +160,16 @@ int lii_sq_log_turn(lii_sq *q, int *is_over)
     return rc;
 }
 
+int lii_sq_log_drain(lii_sq *q)
+{
+    int is_over;
+    int rc = fill(q, SQLITE_CHECKPOINT_FULL, &is_over);
+
+    if (rc != SQLITE_OK)
+        return rc;
+    return is_over ? end_log(q, SQLITE_CHECKPOINT_FULL) : SQLITE_BUSY;
+}
+
 int lii_sq_log_begin(lii_sq *q)
 {
     if (is_whole(q->db.number))
@@ -171,18 +181,12 @@ int lii_sq_log_begin(lii_sq *q)
 int lii_sq_log_open(lii_sq *q, int has_log)
 {
     lii_random random;
-    int rc = SQLITE_OK;
-    int is_over = 1;
 
     /* it stays when SQLite closes the file, until that is WHOLE again */
     sqlite3_db_config(q->db.writer, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
     lii_random_seed(&random, lii_random_system_seed());
     q->db.number = (uint32_t)(lii_random_u64(&random) % MOST + 1) << 8;
-    if (has_log)
-        rc = fill(q, SQLITE_CHECKPOINT_FULL, &is_over);
-    if (rc == SQLITE_OK)
-        rc = is_over ? end_log(q, SQLITE_CHECKPOINT_FULL) : SQLITE_BUSY;
-    return rc;
+    return has_log ? lii_sq_log_drain(q) : end_log(q, SQLITE_CHECKPOINT_FULL);
 }
 
 int lii_sq_log_close(lii_sq *q)

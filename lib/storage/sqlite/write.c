@@ -248,6 +248,8 @@ int lii_sq_transaction(lii_sq *q, lii_sq_request *requests, int *is_late)
     *is_late = 0;
     if (rc == SQLITE_OK)
         rc = lii_sq_log_begin(q);
+    if (rc == SQLITE_OK)
+        rc = lii_sq_lanes_delete(q);
     q->db.n_rows = 0;
     q->db.last_lane = UINT32_MAX;
     for (r = requests; r && rc == SQLITE_OK; r = r->next)

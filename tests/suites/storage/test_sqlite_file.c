@@ -583,7 +583,7 @@ START_TEST(test_rel_30_a_file_of_a_newer_schema_is_refused_and_untouched)
     ck_assert_int_eq(open_queue(1, &q, NULL), LI_OK);
     put(&q, 1);
     close_queue(&q);
-    run_sql(file_of(1, ""), "pragma user_version = 4; pragma wal_checkpoint(truncate)");
+    run_sql(file_of(1, ""), "pragma user_version = 5; pragma wal_checkpoint(truncate)");
     fd = open(file_of(1, ""), O_RDONLY);
     ck_assert_int_eq(read(fd, before, sizeof before), (ssize_t)sizeof before);
     ck_assert_int_eq(open_queue(1, &q, &err), LI_E_NOTSUP);
