@@ -1,5 +1,6 @@
 /* jobs.c - counts and lists events by state, and failed events by function. These are the methods behind li_jobs_count,
  * li_jobs_list and li_job_get. They ask on a connection that takes and commits do not use. */
+#include <stdio.h>
 #include <string.h>
 
 #include "storage/postgres/postgres.h"
@@ -129,6 +130,68 @@ li_status lii_pg_get(void *self, uint32_t number, const li_id *id, li_queue_visi
         status = LI_E_NOT_FOUND;
     if (status == LI_OK)
         visit_entry(q, result, 0, number, each, user);
+    PQclear(result);
+    return status;
+}
+
+/* ---- tenants */
+
+static void begin_tenants_question(lii_pg *q, int sql, const char *function, uint64_t now_ms, lane_question *question)
+{
+    lii_pg_call_init(&question->call, sql);
+    lii_pg_add_free(q, &question->call, question->arrays);
+    lii_pg_add_bytes(&question->call, function, strlen(function));
+    lii_pg_add_number(&question->call, lii_pg_to_db(q, now_ms));
+}
+
+li_status lii_pg_count_tenants(void *self, const char *function, uint64_t now_ms, li_queue_counts *counts)
+{
+    lii_pg *q = self;
+    lane_question question;
+    PGresult *result;
+    li_status status;
+
+    begin_tenants_question(q, LII_PG_COUNT_TENANTS, function, now_ms, &question);
+    status = end_question(q, &question, &result);
+    if (status == LI_OK) {
+        counts->due += lii_pg_number(result, 0, 0);
+        counts->scheduled += lii_pg_number(result, 0, 1);
+        counts->retrying += lii_pg_number(result, 0, 2);
+        counts->running += lii_pg_number(result, 0, 3);
+    }
+    if (status == LI_OK && !PQgetisnull(result, 0, 4)) {
+        uint64_t due_ms = lii_pg_from_db(q, lii_pg_number(result, 0, 4));
+
+        if (due_ms < counts->first_due_ms)
+            counts->first_due_ms = due_ms;
+    }
+    PQclear(result);
+    return status;
+}
+
+li_status lii_pg_next_tenant_lane(void *self, const char *function, int32_t state, uint64_t now_ms,
+                                  lii_shared_lane *lane)
+{
+    lii_pg *q = self;
+    lane_question question;
+    PGresult *result;
+    li_status status;
+
+    begin_tenants_question(q, LII_PG_NEXT_TENANT, function, now_ms, &question);
+    lii_pg_add_number(&question.call, lane->position);
+    lii_pg_add_number(&question.call, (uint64_t)state);
+    status = end_question(q, &question, &result);
+    if (status == LI_OK && PQntuples(result) == 0)
+        status = LI_E_NOT_FOUND;
+    if (status == LI_OK) {
+        li_slice name = lii_pg_bytes(result, 0, 1);
+
+        lane->position = lii_pg_number(result, 0, 0);
+        snprintf(lane->name, sizeof lane->name, "%.*s", (int)name.len, name.ptr);
+        pthread_mutex_lock(&q->lock);
+        status = lii_pg_know_lane_locked(q, lane->position, name);
+        pthread_mutex_unlock(&q->lock);
+    }
     PQclear(result);
     return status;
 }

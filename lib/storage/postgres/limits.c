@@ -29,9 +29,7 @@ lii_take_limits *lii_pg_limits_of_thread(void)
 
 li_slice lii_pg_function_of(const lii_pg_lane *lane)
 {
-    const char *colon = memchr(lane->name, ':', lane->name_len);
-
-    return lii_piece(lane->name, colon ? (size_t)(colon - lane->name) : lane->name_len);
+    return lii_piece(lane->name, strcspn(lane->name, ":@"));
 }
 
 /* All lanes of a function have the same slots. NULL: out of memory. */

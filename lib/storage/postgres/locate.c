@@ -2,6 +2,7 @@
  * it before it cancels, lists or purges events, because the keeper finds a new lane only after some seconds. */
 #include <string.h>
 
+#include "base/format/names.h"
 #include "storage/postgres/postgres.h"
 
 /* A question is repeated if the idle connection was closed. It may
@@ -130,16 +131,19 @@ li_status lii_pg_locate(void *self, const li_id *id, li_event_header *header)
     return status;
 }
 
-li_status lii_pg_open_lanes(void *self, const char *function)
+li_status lii_pg_open_lanes(void *self, const char *name)
 {
     lii_pg *q = self;
+    li_slice function = lii_slice(name, LI_Z);
+    li_slice tenant = lii_name_cut_tenant(&function);
     PGresult *result;
     lii_pg_call call;
     li_status status;
     uint32_t number;
 
     lii_pg_call_init(&call, LII_PG_FUNCTION_LANES);
-    lii_pg_add_bytes(&call, function, strlen(function));
+    lii_pg_add_bytes(&call, function.ptr, function.len);
+    lii_pg_add_bytes(&call, tenant.ptr, tenant.len);
     status = lii_pg_search(q, &call, &result);
     for (int row = 0; status == LI_OK && row < PQntuples(result); row++)
         status = open_lane(q, result, row, &number);

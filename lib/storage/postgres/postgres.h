@@ -86,6 +86,9 @@ enum {
 /* It is added to the due time of an event that waits for its predecessor (key_sql.c): 2 to the power of 50. */
 #define LII_PG_PARKED 1125899906842624
 
+/* The character that begins the tenant in a lane's name, in SQL. Written as it is, it would stand for the schema. */
+#define LII_PG_AT_SIGN "decode('40', 'hex')"
+
 /* The function and the time in a row of the table "failed", for its index. */
 #define LII_PG_FAILED_FUNCTION "substring(encode(value, 'escape') FROM '^.\"function\":\"([^\"]{1,64})') COLLATE \"C\""
 #define LII_PG_FAILED_MS "coalesce(substring(encode(value, 'escape') FROM ',\"failedMs\":([0-9]{1,18})')::bigint, 0)"
@@ -101,7 +104,7 @@ enum {
     X(COUNT_STATES) X(LIST_NEW) X(LIST_RETRYING) X(LIST_RUNNING) X(GET_EVENT) X(COUNT_FAILED) X(LIST_FAILED) \
     X(FIND_UNIQUE) X(COUNT_ASIDE) X(LIST_ASIDE) X(REMOVE_ASIDE) X(FREE_STRANDED) X(SUPERSEDED) X(AWAIT_TABLES) \
     X(OBSTACLE) X(LOCKED_ROWS) X(EXCUSE) X(PREPARE_LIMITS) X(TAKE_LIMITED) X(AFTER_LIMITED) X(KEEP_SLOTS) X(FREE_SLOTS) \
-    X(FORGET_STARTS)
+    X(FORGET_STARTS) X(COUNT_TENANTS) X(NEXT_TENANT)
 #define LII_PG_SQL_ENUM(name) LII_PG_##name,
 enum { LII_PG_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_MESSAGE_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_N_SQL };
 
@@ -616,6 +619,9 @@ li_status lii_pg_count_states(void *self, uint32_t number, uint64_t now_ms, li_q
 li_status lii_pg_list(void *self, uint32_t number, int32_t state, uint64_t now_ms, li_queue_cursor *cursor, size_t max,
                       li_queue_visitor each, void *user);
 li_status lii_pg_get(void *self, uint32_t number, const li_id *id, li_queue_visitor each, void *user);
+li_status lii_pg_count_tenants(void *self, const char *function, uint64_t now_ms, li_queue_counts *counts);
+li_status lii_pg_next_tenant_lane(void *self, const char *function, int32_t state, uint64_t now_ms,
+                                  lii_shared_lane *lane);
 li_status lii_pg_count_failed(void *self, void (*each)(void *user, li_slice function, uint64_t n), void *user);
 li_status lii_pg_list_failed(void *self, li_slice function, uint64_t before_ms, li_slice before_key, size_t max,
                              int32_t (*each)(void *user, li_slice key, li_slice value), void *user);
@@ -629,7 +635,7 @@ li_status lii_pg_find_unique(void *self, const char *lane, li_slice key, li_id *
 void lii_pg_remember_row(lii_pg *q, const li_id *id, uint64_t row);
 void lii_pg_add_id(lii_pg *q, lii_pg_call *call, const li_id *id); /* two arguments: the ID, and its row or 0 */
 void lii_pg_forget_rows_locked(lii_pg *q);
-li_status lii_pg_open_lanes(void *self, const char *function);
+li_status lii_pg_open_lanes(void *self, const char *name);
 li_status lii_pg_count_lane(void *self, uint32_t number, uint64_t *n);
 
 /* ---- schema.c */

@@ -74,6 +74,25 @@
     "UNION ALL SELECT key FROM @.event WHERE id = " id "::uuid AND due <> accepted AND lane + 0 = " lane "::bigint " \
     "UNION ALL SELECT key FROM (SELECT key, id FROM @.event WHERE lane = " lane "::bigint ORDER BY due, key OFFSET 0) AS e " \
     "WHERE id = " id "::uuid LIMIT 1)"
+/* The length of a lane's name up to and including its first at sign, or 0 if the lane has no tenant. */
+#define TENANT_AT(name) "position(" LII_PG_AT_SIGN " IN " name ")"
+/* The table `kinds` has the lanes of a function that have no tenant, and one lane for each qualifier that has tenants. It
+ * skips the other tenants. In ASCII, a semicolon follows the colon, and A follows the at sign. */
+#define FIRST_NAME(from, function) "(SELECT name FROM @.lane WHERE name >= " from " AND name < " function "::bytea || ';'::bytea " \
+    "ORDER BY name LIMIT 1)"
+#define WITH_KINDS(function) "qualified (name) AS (SELECT " FIRST_NAME(function "::bytea || ':'::bytea", function) " UNION ALL SELECT " \
+    FIRST_NAME("CASE " TENANT_AT("k.name") " WHEN 0 THEN k.name || decode('00', 'hex') " \
+               "ELSE substring(k.name FOR " TENANT_AT("k.name") " - 1) || 'A'::bytea END", function) \
+    " FROM qualified k WHERE k.name IS NOT NULL), kinds AS (SELECT name FROM qualified WHERE name IS NOT NULL " \
+    "UNION ALL SELECT " function "::bytea UNION ALL (SELECT name FROM @.lane WHERE name > " function "::bytea || " LII_PG_AT_SIGN \
+    " AND name < " function "::bytea || 'A'::bytea ORDER BY name LIMIT 1)) "
+/* The beginnings of the names of a function's lanes that have a tenant. It needs WITH_KINDS. */
+#define TENANT_PREFIXES "SELECT substring(name FOR " TENANT_AT("name") ") AS prefix FROM kinds WHERE " TENANT_AT("name") " > 0"
+#define COUNT_STATES(events) "SELECT count(*) FILTER (WHERE waits AND failures = 0 AND due <= $4::bigint), " \
+    "count(*) FILTER (WHERE waits AND failures = 0 AND due > $4::bigint), count(*) FILTER (WHERE waits AND failures > 0), " \
+    "count(*) FILTER (WHERE NOT waits), min(due) FILTER (WHERE waits) " \
+    "FROM (SELECT due, failures, " IS_WAITING " AS waits FROM " events ") AS e"
+#define HAS_EVENT(condition) "(SELECT true FROM @.event WHERE lane = u.id AND " condition " ORDER BY due, key LIMIT 1)"
 #define LOCK_ENDS(ms) "expires = clock_timestamp() + " ms " * interval '1 millisecond'"
 
 /* A row c of `credit` is the slot of an event if a take of its host has written it. A host of release 0.9 does not clear the
@@ -278,11 +297,13 @@ static const char *const texts[LII_PG_N_SQL] = {
         "UNION ALL SELECT lane, accepted FROM (SELECT * FROM @.event WHERE lane > 0 ORDER BY lane, due, key OFFSET 0) AS walk "
         "WHERE id = $1::uuid LIMIT 1) AS e, "
         "LATERAL (SELECT id, name FROM @.lane WHERE id = e.lane OFFSET 0) AS l",
-    /* The lanes of the function $1 that have events. The character after ':' is ';'. */
-    [LII_PG_FUNCTION_LANES] =
-        "SELECT l.id::bigint, l.name FROM (SELECT id, name FROM @.lane WHERE name = $1::bytea UNION ALL SELECT id, name "
-        "FROM @.lane WHERE name > $1::bytea || ':'::bytea AND name < $1::bytea || ';'::bytea) AS l, "
-        "LATERAL (SELECT FROM @.event e WHERE e.lane = l.id ORDER BY e.due DESC LIMIT 1) AS e",
+    /* The lanes of the function $1 and the tenant $2 that have events. An empty $2 stands for no tenant. */
+    [LII_PG_FUNCTION_LANES] = "WITH RECURSIVE " WITH_KINDS(
+        "$1") "SELECT l.id::bigint, l.name FROM (SELECT name FROM kinds WHERE $2::bytea = '' "
+              "AND " TENANT_AT(
+                  "name") " = 0 UNION ALL SELECT prefix || $2::bytea FROM (" TENANT_PREFIXES ") AS p "
+                          "WHERE $2::bytea <> '') AS wanted, LATERAL (SELECT id, name FROM @.lane WHERE name = wanted.name OFFSET 0) AS l, "
+                          "LATERAL (SELECT FROM @.event e WHERE e.lane = l.id ORDER BY e.due DESC LIMIT 1) AS e",
     [LII_PG_COUNT_LANE] = "SELECT count(*) FROM @.event WHERE lane = $1::bigint",
     [LII_PG_NEXT_DUE] = NEXT_DUE,
     [LII_PG_EACH] =
@@ -517,11 +538,23 @@ static const char *const texts[LII_PG_N_SQL] = {
         "greatest(d.due, e.accepted + 1)") " FROM unnest($1::bigint[], $2::bigint[]) AS d (key, due) "
                                            "WHERE e.key = d.key AND e.key = ANY(ARRAY(SELECT key FROM @.event WHERE key = ANY($1::bigint[]) "
                                            "AND " IS_UNTRIED " FOR UPDATE SKIP LOCKED))",
-    [LII_PG_COUNT_STATES] =
-        "SELECT count(*) FILTER (WHERE waits AND failures = 0 AND due <= $4::bigint), "
-        "count(*) FILTER (WHERE waits AND failures = 0 AND due > $4::bigint), count(*) FILTER (WHERE waits AND failures > 0), "
-        "count(*) FILTER (WHERE NOT waits), min(due) FILTER (WHERE waits) "
-        "FROM (SELECT due, failures, " IS_WAITING " AS waits FROM @.event WHERE lane = $3::bigint) AS e",
+    [LII_PG_COUNT_STATES] = COUNT_STATES("@.event WHERE lane = $3::bigint"),
+    /* The same for all tenants of the function $3. */
+    [LII_PG_COUNT_TENANTS] = "WITH RECURSIVE " WITH_KINDS("$3")
+        COUNT_STATES("(" TENANT_PREFIXES ") AS p, LATERAL (SELECT id FROM @.lane WHERE name > prefix "
+                     "AND name < prefix || decode('ff', 'hex') OFFSET 0) AS l, "
+                     "LATERAL (SELECT due, failures, lease FROM @.event WHERE lane = l.id OFFSET 0) AS own"),
+    /* The first lane from the ID $5 on that belongs to a tenant of the function $3, and has an event in the state $6 at the
+     * time $4. The states are those of queue.h. `used` jumps from lane to lane, and stops at the first match. */
+    [LII_PG_NEXT_TENANT] = "WITH RECURSIVE " WITH_KINDS(
+        "$3") ", p AS MATERIALIZED (" TENANT_PREFIXES "), "
+              "used (id) AS (SELECT $5::bigint - 1 WHERE EXISTS (SELECT FROM p) UNION ALL SELECT (SELECT lane::bigint FROM @.event "
+              "WHERE lane > u.id ORDER BY lane LIMIT 1) FROM used u WHERE u.id IS NOT NULL) "
+              "SELECT u.id, l.name FROM used u, LATERAL (SELECT name FROM @.lane WHERE id = u.id OFFSET 0) AS l "
+              "WHERE u.id >= $5::bigint AND CASE WHEN substring(l.name FOR " TENANT_AT(
+                  "l.name") ") <> ALL(ARRAY(SELECT prefix FROM p)) "
+                            "THEN false WHEN $6::bigint = 1 THEN " HAS_EVENT("due <= $4::bigint AND failures = 0 AND " IS_WAITING) " WHEN $6::bigint = 2 THEN " HAS_EVENT("due > $4::bigint AND failures = 0 AND " IS_WAITING) " WHEN $6::bigint = 3 THEN " HAS_EVENT(
+                                "failures > 0 AND " IS_WAITING) " WHEN $6::bigint = 4 THEN " HAS_EVENT("NOT " IS_WAITING) " ELSE true END LIMIT 1",
     [LII_PG_LIST_NEW] = PAGE("@.event", "failures = 0 AND " IS_WAITING),
     [LII_PG_LIST_RETRYING] = PAGE("@.event", "failures > 0 AND " IS_WAITING),
     /* An index of leases would slow down every take. Events are taken in order, so the running ones are at the front. */
