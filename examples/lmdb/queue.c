@@ -73,6 +73,9 @@ typedef struct queue {
     uint64_t n_tokens;
     uint64_t last_sequence;
     li_status refusal; /* the host's result for the last key that open has reported */
+    row *ordered;      /* during open, the events that have an order key */
+    size_t n_ordered;
+    size_t max_ordered;
 } queue;
 
 /* ---- rows */
@@ -813,7 +816,23 @@ static int load_lane(void *self, MDB_txn *txn, MDB_val name, MDB_val value)
     return rc;
 }
 
-static int report_unique_key(queue *q, MDB_txn *txn, const row *event)
+static int remember_ordered(queue *q, const row *event)
+{
+    if (q->n_ordered == q->max_ordered) {
+        size_t max = 2 * q->max_ordered + 8;
+        row *ordered = realloc(q->ordered, max * sizeof *ordered);
+
+        if (!ordered)
+            return ENOMEM;
+        q->ordered = ordered;
+        q->max_ordered = max;
+    }
+    q->ordered[q->n_ordered++] = *event;
+    return 0;
+}
+
+/* Reports an event's unique key, and remembers the event if it has an order key. */
+static int load_tail(queue *q, MDB_txn *txn, const row *event)
 {
     const li_event_header *header = &event->header;
     const char *body;
@@ -826,7 +845,34 @@ static int report_unique_key(queue *q, MDB_txn *txn, const row *event)
     text = li_tail_find(body + header->payload_len, header->tail_len, LI_TAIL_UNIQUE_KEY, &len);
     if (text && q->host->unique_key)
         q->refusal = q->host->unique_key(q->host->engine, header->lane, text, len, &header->id);
-    return q->refusal == LI_OK ? 0 : ECANCELED;
+    if (q->refusal != LI_OK)
+        return ECANCELED;
+    text = li_tail_find(body + header->payload_len, header->tail_len, LI_TAIL_ORDER_KEY, NULL);
+    return text && q->host->order_key ? remember_ordered(q, event) : 0;
+}
+
+static int compare_rows(const void *left, const void *right)
+{
+    return ((const row *)left)->sequence < ((const row *)right)->sequence ? -1 : 1;
+}
+
+/* The table events is sorted by due time, but the engine needs these in order of acceptance. */
+static int report_order_keys(queue *q)
+{
+    MDB_txn *txn = NULL;
+    int rc = mdb_txn_begin(q->db.env, NULL, MDB_RDONLY, &txn);
+
+    qsort(q->ordered, q->n_ordered, sizeof *q->ordered, compare_rows);
+    for (size_t i = 0; i < q->n_ordered && rc == 0 && q->refusal == LI_OK; i++) {
+        const li_event_header *header = &q->ordered[i].header;
+        const char *body;
+
+        rc = get_body(q, txn, &q->ordered[i], &body);
+        if (rc == 0)
+            q->refusal = q->host->order_key(q->host->engine, header, body + header->payload_len);
+    }
+    mdb_txn_abort(txn);
+    return rc;
 }
 
 static int load_event(void *self, MDB_txn *txn, MDB_val k, MDB_val value)
@@ -843,7 +889,7 @@ static int load_event(void *self, MDB_txn *txn, MDB_val k, MDB_val value)
     if (event.sequence > q->last_sequence)
         q->last_sequence = event.sequence;
     count_waiting(q, &event);
-    return report_unique_key(q, txn, &event);
+    return load_tail(q, txn, &event);
 }
 
 static int report_idempotency_key(void *self, MDB_txn *txn, MDB_val k, MDB_val value)
@@ -867,7 +913,13 @@ static int load(queue *q)
 
     if (rc == 0)
         rc = read_table(q, EVENTS, NULL, load_event, q);
-    if (rc == 0 && q->host->key)
+    if (rc == 0 && q->n_ordered > 0)
+        rc = report_order_keys(q);
+    free(q->ordered);
+    q->ordered = NULL;
+    q->n_ordered = 0;
+    q->max_ordered = 0;
+    if (rc == 0 && q->refusal == LI_OK && q->host->key)
         rc = read_table(q, KEYS, &first_key, report_idempotency_key, q);
     return rc;
 }
@@ -921,7 +973,7 @@ static void queue_free(void *self)
 static const li_queue_ops queue_ops = {
     .size = sizeof queue_ops,
     .version = 1,
-    .caps = LI_QUEUE_DURABLE | LI_QUEUE_ORDERED | LI_QUEUE_AT_ONCE | LI_QUEUE_UNIQUE_KEYS,
+    .caps = LI_QUEUE_DURABLE | LI_QUEUE_ORDERED | LI_QUEUE_AT_ONCE | LI_QUEUE_UNIQUE_KEYS | LI_QUEUE_ORDER_KEYS,
     .name = "lmdb",
     .open = queue_open,
     .lane = queue_lane,

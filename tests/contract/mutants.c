@@ -47,6 +47,10 @@ static li_status bad_open(void *self, const li_queue_host *host, li_error *err)
         q->host.unique_key = NULL;
         return q->in->open(q->self, &q->host, err);
     }
+    if (is(q, "order-keys")) {   /* the engine never learns which events wait for which */
+        q->host.order_key = NULL;
+        return q->in->open(q->self, &q->host, err);
+    }
     if (!is(q, "full"))
         return q->in->open(q->self, q->host.key ? host : &q->host, err);
     q->host.max_events = q->host.max_bytes = UINT64_MAX / 2;
@@ -57,6 +61,8 @@ static li_status bad_lane(void *self, const char *name, size_t len, uint32_t *la
 {
     bad_queue *q = self;
 
+    if (is(q, "tenant-lanes") && len > 255)      /* its column is too narrow */
+        len = 255;
     return is(q, "lanes") ? q->in->lane(q->self, "fn", 2, lane, err) : q->in->lane(q->self, name, len, lane, err);
 }
 
@@ -118,7 +124,12 @@ static li_status bad_put(void *self, const li_queue_event *events, size_t n, li_
             done(user, LI_OK);
         return status;
     }
-    if (is(q, "unique-key-of-others") && n == 1) {   /* stores the event without its key */
+    if (is(q, "parked") && n == 1) {     /* stores times in 48 bits */
+        cut = events[0];
+        cut.header.due_ms &= (UINT64_C(1) << 48) - 1;
+        return q->in->put(q->self, &cut, 1, done, user, err);
+    }
+    if ((is(q, "unique-key-of-others") || is(q, "order-key-of-others")) && n == 1) {   /* stores the event without its key */
         cut = events[0];
         cut.header.tail_len = 0;
         return q->in->put(q->self, &cut, 1, done, user, err);
@@ -300,12 +311,23 @@ static void bad_borrow(void *self, const char *function, uint64_t reserved, uint
     q->host.lend(q->host.engine, function, reserved + 1);
 }
 
+static li_status bad_forget_lane(void *self, uint32_t lane)
+{
+    bad_queue *q = self;
+    li_queue_stats stats = { .size = sizeof stats };
+
+    if (is(q, "forget-lane"))    /* busy or not */
+        return LI_OK;
+    q->in->stats(q->self, lane, &stats);
+    return stats.pending + stats.leased > 0 ? LI_E_BUSY : LI_OK; /* and it keeps the number, or forgets the keys */
+}
+
 void mutate_queue(const char *rule, li_queue *queue)
 {
     static const li_queue_ops ops = { sizeof ops, 1, 0, "mutant", bad_open, bad_lane, bad_lanes, bad_put, bad_take, bad_next_due, bad_ack,
                                       bad_delay, bad_resolve, bad_extend, bad_stats, bad_close, bad_free, bad_take_id, bad_each,
                                       bad_drive, bad_flush, bad_start, NULL, NULL, NULL, NULL, NULL, NULL,
-                                      NULL, NULL, NULL, NULL, NULL };
+                                      NULL, NULL, NULL, NULL, NULL, NULL };
     bad_queue *q = calloc(1, sizeof *q);
 
     if (!q)
@@ -319,6 +341,8 @@ void mutate_queue(const char *rule, li_queue *queue)
         q->ops.resolve = NULL;
     if (is(q, "lends"))
         q->ops.borrow = bad_borrow;
+    if (is(q, "forget-lane") || is(q, "never-forgets"))
+        q->ops.forget_lane = bad_forget_lane;
     queue->ops = &q->ops;
     queue->self = q;
 }

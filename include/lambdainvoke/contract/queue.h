@@ -14,6 +14,7 @@
 #include <lambdainvoke/contract/queue_reconnect.h>
 #include <lambdainvoke/contract/queue_running.h>
 #include <lambdainvoke/contract/queue_storage.h>
+#include <lambdainvoke/contract/queue_tenants.h>
 #include <lambdainvoke/contract/queue_threads.h>
 #include <lambdainvoke/contract/queue_unique.h>
 #include <lambdainvoke/contract/queue_world.h>
@@ -89,6 +90,10 @@ static inline void li_contract_queue(li_contract *c, const li_contract_queue_env
         { "lost-starts", li_cq_lost_starts },      /* starts whose end nobody saw are counted */
         { "keys-survive", li_cq_keys_survive },    /* idempotency keys are told at open while their window lasts */
         { "unique-keys", li_cq_unique_keys },      /* a key is taken until its event ends: LI_QUEUE_UNIQUE_KEYS */
+        { "tenant-lanes", li_cq_tenant_lanes },    /* long names with a tenant are whole, and do not mix */
+        { "parked", li_cq_parked },                /* a parked event keeps its due time, and can be released */
+        { "forget-lane", li_cq_forget_lane },      /* only an idle lane is forgotten, and its number inherits nothing */
+        { "order-keys", li_cq_order_keys },        /* order keys are reported or kept in order: LI_QUEUE_ORDER_KEYS */
     };
     li_cq *t = (li_cq *)malloc(sizeof *t); /* a thread that hangs in the queue may use it after this function returns */
     uint64_t caps = 0;

@@ -186,7 +186,7 @@ static inline li_cqm_event *li_cqm_find(li_cqm *m, const li_id *id)
 /* ---- lanes */
 
 /* An engine can produce each of these names. They are prefixes of each other, are equal as numbers, differ only in case, or differ only in
- * the last byte of the longest function name (64 bytes) with the longest qualifier (128 bytes). */
+ * the last byte of the longest function name (64 bytes) with the longest qualifier (128 bytes). Half of the numbered lanes have a tenant. */
 static inline void li_cqm_name_lane(li_cqm_lane *lane, uint32_t index)
 {
     static const char *const names[LI_CQM_NAMED_LANES] = {
@@ -194,7 +194,7 @@ static inline void li_cqm_name_lane(li_cqm_lane *lane, uint32_t index)
     };
 
     if (index >= LI_CQM_NAMED_LANES) {
-        snprintf(lane->name, sizeof lane->name, "fn%" PRIu32, index);
+        snprintf(lane->name, sizeof lane->name, index % 2 ? "fn@a:b %" PRIu32 : "fn%" PRIu32, index);
     } else if (names[index]) {
         snprintf(lane->name, sizeof lane->name, "%s", names[index]);
     } else {

@@ -16,7 +16,7 @@ extern "C"
 #define LI_CH_SLEEP_MS(ms) poll(NULL, 0, ms) /* strict C has no nanosleep */
 #endif
 
-#include <lambdainvoke/contract/queue_unique.h>
+#include <lambdainvoke/contract/queue_tenants.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -178,6 +178,15 @@ static inline void li_ch_unique_key(li_ch *w)
     li_cq_unique_keys_are_taken(&w->one, &w->two);
 }
 
+/* The events of one order key keep their order, whichever server has put them. */
+static inline void li_ch_order_key(li_ch *w)
+{
+    if (!li_contract_needs(w->one.c, (w->one.queue.ops->caps & LI_QUEUE_ORDER_KEYS) != 0))
+        return;
+    w->two.next_id = 1000;
+    li_cqt_keeps_order(&w->one, &w->two);
+}
+
 static inline int li_ch_open(li_ch *w, li_contract *c, const li_contract_shared_env *env)
 {
     memset(w, 0, sizeof *w);
@@ -205,7 +214,7 @@ static inline void li_contract_queue_shared(li_contract *c, const li_contract_sh
     } rules[] = {
         { "lanes-of-others", li_ch_lanes_of_others }, { "lease-of-the-gone", li_ch_lease_of_the_gone },
         { "late-writes", li_ch_late_writes },         { "known-key", li_ch_known_key },
-        { "unique-key-of-others", li_ch_unique_key },
+        { "unique-key-of-others", li_ch_unique_key }, { "order-key-of-others", li_ch_order_key },
     };
     size_t i;
     li_ch w;

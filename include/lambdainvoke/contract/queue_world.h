@@ -45,6 +45,9 @@ typedef struct li_cq {
     uint32_t n_unique;         /* reports of any unique key since open */
     uint32_t is_hung;          /* a thread is stuck in the queue, so neither the queue nor this struct may be freed */
     uint32_t n_wakes;          /* calls of the host's wake; guarded by lock */
+    uint32_t n_ordered;        /* calls of the host's order_key since open */
+    uint32_t lacks_order_key;  /* the next host has NULL there */
+    li_event_header ordered[4]; /* what the first of those calls got; the lane is UINT32_MAX if the tail had no order key */
 } li_cq;
 
 static inline uint64_t li_cq_now(void *user)
@@ -101,6 +104,19 @@ static inline li_status li_cq_unique_key(void *user, uint32_t lane, const char *
     return LI_OK;
 }
 
+static inline li_status li_cq_order_key(void *user, const li_event_header *header, const char *tail)
+{
+    li_cq *t = (li_cq *)user;
+    uint32_t i = t->n_ordered++;
+
+    if (i >= sizeof t->ordered / sizeof t->ordered[0])
+        return LI_OK;
+    t->ordered[i] = *header;
+    if (!li_tail_find(tail, header->tail_len, LI_TAIL_ORDER_KEY, NULL))
+        t->ordered[i].lane = UINT32_MAX;
+    return LI_OK;
+}
+
 static inline uint64_t li_cq_lend(void *user, const char *function, uint64_t n)
 {
     if (strcmp(function, "fn") == 0)
@@ -125,6 +141,8 @@ static inline int li_cq_attach_with_limits(li_cq *t, uint64_t max_events, uint64
     t->host.keys_since = li_cq_keys_since;
     t->host.lend = li_cq_lend;
     t->host.unique_key = li_cq_unique_key;
+    t->host.order_key = t->lacks_order_key ? NULL : li_cq_order_key;
+    t->n_ordered = 0;
     t->n_unique = 0;
     t->unique_id = 0;
     t->n_keys = 0;

@@ -55,19 +55,28 @@ START_TEST(test_inv_211_memory_queue_keeps_the_contract)
 {
     li_contract_queue_env env = { .open = memory_open, .close = queue_close };
 
-    EXPECT_KEPT(queue, &env, 25,
-                " resolve survives keeps-counters acked-stays-away outcome-survives lost-starts keys-survive unique-keys over-limit one-owner reconnect");
+    EXPECT_KEPT(queue, &env, 28,
+                " resolve survives keeps-counters acked-stays-away outcome-survives lost-starts keys-survive unique-keys order-keys over-limit one-owner reconnect");
 }
 END_TEST
 
 static const char *const queue_rules[] = { "order", "copies", "done-once", "at-once", "due", "max", "lease", "take-all", "expiry", "ack", "delay", "extend",
-                                           "bytes", "count", "lanes", "full", "batch", "take-id", "each", "lends", "threads" };
+                                           "bytes", "count", "lanes", "full", "batch", "take-id", "each", "lends", "threads",
+                                           "tenant-lanes", "parked", "forget-lane" };
 
 START_TEST(test_inv_211_a_queue_that_breaks_a_rule_is_found)
 {
     li_contract_queue_env env = { .open = memory_open, .close = queue_close, .user = (void *)(uintptr_t)queue_rules[_i] };
 
     EXPECT_BROKEN(queue, &env, queue_rules[_i]);
+}
+END_TEST
+
+START_TEST(test_inv_211_a_queue_that_never_reuses_a_lane_number_is_found)
+{
+    li_contract_queue_env env = { .open = memory_open, .close = queue_close, .user = (void *)(uintptr_t)"never-forgets" };
+
+    EXPECT_BROKEN(queue, &env, "forget-lane");
 }
 END_TEST
 
@@ -666,6 +675,7 @@ Suite *suite_contract(void)
     TCase *tcase = tcase_create("kept");
 
     tcase_add_test(tcase, test_inv_211_memory_queue_keeps_the_contract);
+    tcase_add_test(tcase, test_inv_211_a_queue_that_never_reuses_a_lane_number_is_found);
     tcase_add_loop_test(tcase, test_inv_211_the_suite_ends_with_a_queue_that_never_does, 0, 2);
     tcase_add_loop_test(tcase, test_inv_211_a_queue_that_breaks_a_rule_is_found, 0, (int)(sizeof queue_rules / sizeof queue_rules[0]));
     tcase_add_test(tcase, test_rel_20_memory_store_keeps_the_contract);

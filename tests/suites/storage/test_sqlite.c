@@ -47,7 +47,7 @@ static void keep_contract(uint64_t cache_bytes)
     li_contract_queue(&c, &env);
     ck_assert_str_eq(v.failed, "");
     ck_assert_str_eq(v.not_claimed, " at-once one-owner reconnect");
-    ck_assert_uint_eq(c.n_passed, 33);
+    ck_assert_uint_eq(c.n_passed, 37);
     ck_assert_uint_eq(c.n_refused, 0);
     expect_long_sequences_to_pass(&env);
 }
@@ -65,7 +65,7 @@ START_TEST(test_rel_22_sqlite_queue_keeps_the_contract_without_a_cache)
 END_TEST
 
 static const char *const queue_rules[] = { "resolve", "survives", "keeps-counters", "acked-stays-away", "outcome-survives", "lost-starts", "keys-survive",
-                                           "unique-keys" };
+                                           "unique-keys", "order-keys" };
 
 START_TEST(test_rel_4_a_durable_queue_that_breaks_a_rule_is_found)
 {
