@@ -66,13 +66,23 @@ class Task(Generic[P]):
     delay: float = 0
     key: str | None = None
     replaces: bool = False
+    tenant: str | None = None
+    order_key: str | None = None
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> object:
         return self.handler(*args, **kwargs)
 
-    def using(self, *, delay: float = 0, key: str | None = None, replaces: bool = False) -> Task[P]:
-        """Sets a delay in seconds, or a unique key, for `send`. With `replaces`, the newest job of that key wins."""
-        return replace(self, delay=delay, key=key, replaces=replaces)
+    def using(
+        self,
+        *,
+        delay: float = 0,
+        key: str | None = None,
+        replaces: bool = False,
+        tenant: str | None = None,
+        order_key: str | None = None,
+    ) -> Task[P]:
+        """Sets the options of `send`. The delay is in seconds. With `replaces`, the newest job of a unique key wins."""
+        return replace(self, delay=delay, key=key, replaces=replaces, tenant=tenant, order_key=order_key)
 
     def send(self, db: Any, /, *args: P.args, **kwargs: P.kwargs) -> None:
         """Queues a job in the transaction of `db`, a cursor, or a connection of sqlite3, psycopg or SQLAlchemy."""
@@ -81,16 +91,18 @@ class Task(Generic[P]):
         signature.bind(**arguments)  # a wrong call fails here, and not in the worker
         payload = json.dumps(arguments, allow_nan=False)
         execute = getattr(db, "exec_driver_sql", None) or db.execute  # SQLAlchemy's execute takes no plain SQL
+        name = self.name if self.tenant is None else f"{self.name}@{self.tenant}"
+        more: dict[str, object] = {"replaces": True} if self.replaces else {}  # an older schema may lack these
+        if self.order_key is not None:
+            more["order_key"] = self.order_key
         if self.queue.is_postgres:
-            more = ", replaces => true" if self.replaces else ""
-            sql = f"SELECT lambdainvoke.submit(%s, %s::json, make_interval(secs => %s), %s::text{more})"
-            result = execute(sql, (self.name, payload, self.delay, self.key))
+            named = "".join(f", {option} => %s" for option in more)
+            sql = f"SELECT lambdainvoke.submit(%s, %s::json, make_interval(secs => %s), %s::text{named})"
+            result = execute(sql, (name, payload, self.delay, self.key, *more.values()))
         else:
-            column, value = (", replaces", ", 1") if self.replaces else ("", "")  # a table may lack this column
-            columns = f"function, payload, run_at, unique_key{column}"
-            sql = f"INSERT INTO lambdainvoke_outbox ({columns}) VALUES (:name, :json, :at, :key{value})"
             run_at = time.time() + self.delay if self.delay else None
-            result = execute(sql, {"name": self.name, "json": payload, "at": run_at, "key": self.key})
+            row = {"function": name, "payload": payload, "run_at": run_at, "unique_key": self.key, **more}
+            result = execute(f"INSERT INTO lambdainvoke_outbox ({', '.join(row)}) VALUES (:{', :'.join(row)})", row)
         if inspect.isawaitable(result):
             raise TypeError(f"{self.name} was not queued, because send needs a synchronous connection")
 

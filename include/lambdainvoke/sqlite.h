@@ -13,6 +13,10 @@
  * window. A file of an older release is brought to the present schema at open. SQLite's own memory comes from SQLite;
  * everything else from the allocator. Linux.
  *
+ * A file has schema version 3, which release 0.9 can open, until its first event with a tenant or an order key. From then on it has
+ * version 4, and release 0.9 refuses it. That first send makes a checkpoint, and fails with LI_E_BUSY if another program keeps reading an
+ * older state of the file for two seconds. The rows of a tenant leave the file when its jobs have ended and its idempotency keys are over.
+ *
  * A new FILE has mode 0600, and an existing one keeps its mode. FILE-wal and FILE-shm get the mode of FILE when they are created. Each
  * open lets those who may write FILE use FILE-lock. While FILE or FILE-wal is deleted, renamed or replaced, sends and changes of settings
  * fail with LI_E_IO, and waiting events still run.
@@ -91,8 +95,10 @@ LI_API li_status li_sqlite_open(const li_sqlite_options *options, li_queue *queu
 
 /* Turn each row that any process commits to the table lambdainvoke_outbox of another SQLite database into exactly one event, and delete the
  * row. The table is created if it is missing. A row has a function, and optionally a payload, a run_at in Unix seconds and a unique_key.
- * A 1 in the column replaces, which a table may lack, stands for LI_INVOKE_REPLACE. An
- * invalid row stays, with the reason in its column error. If only its function is missing, it is queued once that exists.
+ * In a job queue, the function may be NAME[:QUALIFIER]@TENANT. A table may lack the columns replaces, in which a 1 stands for
+ * LI_INVOKE_REPLACE, and order_key. Rows with one function and order key become jobs in the order of their commits. An invalid row stays,
+ * with the reason in its column error, and holds up the later rows of its order key. If only its function is missing, it is queued once
+ * that exists.
  * The engine reads the table while it runs, until it
  * is freed. On Linux it does so after each commit and at least every 250 ms, and starts a helper thread for inotify, also in driven mode. Without
  * inotify, it reads every 50 ms. Failures after this call go to the logger and are retried. The guide outbox.md has the details.
@@ -143,7 +149,7 @@ LI_API li_status li_sqlite_check(const char *path, size_t path_len, li_sqlite_re
                                  void (*say)(void *user, const char *line), void *user, li_error *err);
 
 /* Read out what can be read, as JSON lines: {"event":{…}} with the payload as text, or as base64 when it is not UTF-8, and
- * {"setting":{…}}. Damaged rows are left out and counted.
+ * {"setting":{…}}. Damaged rows are left out and counted. The events of an order key come in their order, and are not parked.
  *   write  called with pieces of the text; other than LI_OK ends the export with that status
  * Errors: as li_sqlite_check; LI_E_CORRUPT when something was left out, after all the rest. Threads: any. */
 LI_API li_status li_sqlite_export(const char *path, size_t path_len, li_sqlite_report *report,

@@ -1,7 +1,8 @@
 /* queue_import.c - implements `lambdainvoke queue import`, which loads the output of `queue export` into a SQLite file
  * or a PostgreSQL database. queue.c calls it. Events keep their IDs, times, counters and outcomes. The store remembers
  * imported events for two weeks, so a repeated import does nothing, even if they have run since. Existing settings are
- * not overwritten, and an event is skipped while another has its key. */
+ * not overwritten, and an event is skipped while another has its key. The events of an order key join it in the order of
+ * their lines, after those that the queue has. */
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,6 +35,7 @@ typedef struct importer {
     uint8_t is_refused[AT_ONCE]; /* the queue has not stored the event, because another has its key */
     li_status told;              /* by the last put or resolve */
     li_status status;
+    uint64_t last_place; /* the highest LI_TAIL_ORDER_PLACE in the queue */
     uint64_t n_events, n_settings, n_known, n_skipped;
     char wrong[100]; /* why a number of the current line is invalid */
     li_error err;
@@ -94,12 +96,12 @@ static int is_known(importer *m, const char *table, li_slice key)
     return is_there;
 }
 
-/* Returns 0 if another event of the lane has this unique key. */
-static int claim_unique_key(importer *m, uint32_t lane, li_slice key)
+/* Returns 0 if another event of the lane has this key. The tag says what kind of key it is. */
+static int claim_key(importer *m, int tag, uint32_t lane, li_slice key)
 {
     char table[32];
 
-    snprintf(table, sizeof table, "unique %u", lane);
+    snprintf(table, sizeof table, "key %d %u", tag, lane);
     if (is_known(m, table, key))
         return 0;
     know(m, table, key);
@@ -135,8 +137,22 @@ static li_status unique_key_told(void *user, uint32_t lane, const char *key, siz
 {
     importer *m = user;
 
-    claim_unique_key(m, lane, lii_slice(key, key_len));
+    claim_key(m, LI_TAIL_UNIQUE_KEY, lane, lii_slice(key, key_len));
     mark_refused(m, LI_TAIL_UNIQUE_KEY, lane, lii_slice(key, key_len), id);
+    return m->status;
+}
+
+static li_status order_key_told(void *user, const li_event_header *header, const char *tail)
+{
+    importer *m = user;
+    li_slice stored = lii_tail_seek(tail, header->tail_len, LI_TAIL_ORDER_PLACE);
+    uint64_t place = 0;
+
+    if (stored.len == sizeof place)
+        memcpy(&place, stored.ptr, sizeof place);
+    if (place > m->last_place)
+        m->last_place = place;
+    claim_key(m, LI_TAIL_ORDER_KEY, header->lane, lii_tail_seek(tail, header->tail_len, LI_TAIL_ORDER_KEY));
     return m->status;
 }
 
@@ -316,6 +332,41 @@ static uint64_t number(importer *m, lii_json_value object, const char *name, int
     return 0;
 }
 
+/* Removes the place and the parking that an ordered event had in its previous queue. A shared queue keeps the order
+ * itself. In any other, the event gets the next place, and is parked unless it is the first of its key. The tail must be
+ * at the end of m->bytes. */
+static void join_order_key(importer *m, li_event_header *header, size_t tail)
+{
+    enum { ENTRY_HEAD = 8 };
+    const uint16_t tag[2] = { LI_TAIL_ORDER_PLACE, 0 };
+    const uint32_t place_len = sizeof m->last_place;
+    li_slice key = lii_tail_seek(m->bytes.data + tail, header->tail_len, LI_TAIL_ORDER_KEY);
+    li_slice place = lii_tail_seek(m->bytes.data + tail, header->tail_len, LI_TAIL_ORDER_PLACE);
+    int is_shared = (m->queue.ops->caps & LI_QUEUE_SHARED) != 0;
+
+    if (!key.ptr)
+        return;
+    header->due_ms %= LI_QUEUE_PARKED_MS;
+    if (!is_shared && !claim_key(m, LI_TAIL_ORDER_KEY, header->lane, key))
+        header->due_ms += LI_QUEUE_PARKED_MS;
+    if (place.ptr) {
+        size_t from = (size_t)(place.ptr - m->bytes.data) - ENTRY_HEAD;
+        size_t to = from + ENTRY_HEAD + place.len;
+
+        memmove(m->bytes.data + from, m->bytes.data + to, m->bytes.len - to);
+        m->bytes.len -= to - from;
+    }
+    if (!is_shared) {
+        m->last_place++;
+        lii_buf_add(&m->bytes, tag, sizeof tag);
+        lii_buf_add(&m->bytes, &place_len, sizeof place_len);
+        lii_buf_add(&m->bytes, &m->last_place, sizeof m->last_place);
+    }
+    if (m->bytes.status != LI_OK)
+        m->status = m->bytes.status;
+    header->tail_len = (uint32_t)(m->bytes.len - tail);
+}
+
 static int take_event(importer *m, lii_json_value event)
 {
     li_queue_event *e = &m->events[m->n];
@@ -345,9 +396,6 @@ static int take_event(importer *m, lii_json_value event)
     m->outcomes[m->n] = (int32_t)number(m, event, "outcome", INT32_MAX);
     if (m->wrong[0])
         return -1;
-    read_bytes(m, event, "record", &record, &len);
-    m->records[m->n].ptr = (const char *)(uintptr_t)record;
-    m->records[m->n].len = len;
     if (is_known(m, LII_LINES_IMPORTED, lii_slice((const char *)e->header.id.bytes, sizeof(li_id)))) {
         m->n_known++;
         return 0;
@@ -356,10 +404,15 @@ static int take_event(importer *m, lii_json_value event)
     key = lii_tail_seek(m->bytes.data + tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY);
     sender = lii_tail_seek(m->bytes.data + tail, e->header.tail_len, LI_TAIL_SENDER);
     is_follower = sender.len > 0 && is_known(m, LII_LINES_IMPORTED, sender); /* it may share its sender's key */
-    if (key.len > 0 && !claim_unique_key(m, e->header.lane, key) && !is_follower)
+    if (key.len > 0 && !claim_key(m, LI_TAIL_UNIQUE_KEY, e->header.lane, key) && !is_follower) {
         m->n_skipped++;
-    else
-        m->n++;
+        return 0;
+    }
+    join_order_key(m, &e->header, tail);
+    read_bytes(m, event, "record", &record, &len);
+    m->records[m->n].ptr = (const char *)(uintptr_t)record;
+    m->records[m->n].len = len;
+    m->n++;
     return 0;
 }
 
@@ -439,7 +492,8 @@ static li_status attach(importer *m, const char *uri)
                                      .max_bytes = UINT64_MAX,
                                      .key = key_told,
                                      .keys_since = keys_since,
-                                     .unique_key = unique_key_told };
+                                     .unique_key = unique_key_told,
+                                     .order_key = order_key_told };
     m->store_host = (li_store_host){
         .size = sizeof(li_store_host), .allocator = &lii_malloc_allocator, .now_ms = now_ms, .engine = m
     };

@@ -409,6 +409,26 @@ static void refuse_if_deleted(lii_sq *q, lii_sq_request *requests)
             r->status = LI_E_IO;
 }
 
+/* The puts of one batch of the outbox may be in several commits. None may overtake one that has failed. */
+static void refuse_after_refused_receipt(lii_sq *q, lii_sq_request *requests)
+{
+    for (lii_sq_request *r = requests; r; r = r->next) {
+        if (!r->receipt)
+            continue;
+        if (r->status != LI_OK)
+            q->db.has_refused_receipt = 1;
+        else if (q->db.has_refused_receipt)
+            r->status = LI_E_IO;
+    }
+}
+
+static void note_refused_receipts(lii_sq *q, const lii_sq_request *requests)
+{
+    for (const lii_sq_request *r = requests; r; r = r->next)
+        if (r->receipt && r->status != LI_OK)
+            q->db.has_refused_receipt = 1;
+}
+
 /* The caller has the turn. This ends it, and calls the callbacks of the requests that it has taken. */
 void lii_sq_commit(lii_sq *q)
 {
@@ -435,9 +455,11 @@ void lii_sq_commit(lii_sq *q)
                 lii_sq_refused(q, r->bytes);
             }
         refuse_if_deleted(q, requests);
+        refuse_after_refused_receipt(q, requests);
         rc = lii_sq_transaction(q, requests, &is_late);
         if (rc != SQLITE_OK)
             left = judge(q, requests, rc, is_late);
+        note_refused_receipts(q, requests);
         lii_sq_note_write(q, rc, has_room ? bytes : 0);
         q->db.is_synced = 0;
     }

@@ -24,6 +24,7 @@ typedef struct inspector {
     void *user;
     lii_buf line;
     lii_sq_steady steady;        /* an export has dates */
+    lii_sq_export_order order;
     uint64_t n_bad;              /* what check or export found wrong */
 } inspector;
 
@@ -82,6 +83,7 @@ static void inspector_fini(inspector *in)
     sqlite3_close(in->db);
     lii_sq_locking_end(&in->q.locking);
     lii_buf_fini(&in->line);
+    lii_sq_export_order_fini(&in->order);
     lii_free(&in->q.allocator, in->q.path);
     lii_free(&in->q.allocator, in->q.side);
 }
@@ -180,6 +182,7 @@ static li_status inspector_init(inspector *in, const char *path, size_t path_len
     in->log_error = fine;
     lii_crc_init(&in->q.crc);
     lii_buf_init(&in->line, &in->q.allocator);
+    lii_sq_export_order_init(&in->order, &in->q.allocator);
     if (lii_sq_paths(&in->q, lii_slice(path, path_len)) != LI_OK)
         return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory");
     if ((got = lii_os_stat(in->q.path, &in->found)) < 0)
@@ -307,7 +310,9 @@ static li_status one_event(inspector *in, sqlite3_stmt *st)
         say(in, "event %llu: its attempt counters are damaged or belong to another event; the event itself is intact",
             (unsigned long long)seq);
     header.accepted_ms = lii_shift_ms(header.accepted_ms, in->steady.offset_ms);
-    header.due_ms = lii_shift_ms(header.due_ms - lii_sq_parking(header.due_ms), in->steady.offset_ms) + lii_sq_parking(header.due_ms);
+    if (data && lii_tail_seek(data + header.payload_len, header.tail_len, LI_TAIL_ORDER_KEY).ptr)
+        header.due_ms -= lii_sq_parking(header.due_ms); /* an import parks it again */
+    header.due_ms = lii_shift_ms(header.due_ms, in->steady.offset_ms);
     in->report.events++;
     in->report.bytes += header.payload_len;
     lane = lane_name(in, header.lane, &lane_len, &names);
@@ -319,6 +324,25 @@ static li_status one_event(inspector *in, sqlite3_stmt *st)
         status = write_line(in);
     }
     sqlite3_finalize(names);
+    return status;
+}
+
+/* Handles the event of a row, or the one that takes its position in an export. */
+static li_status next_event(inspector *in, sqlite3_stmt *row)
+{
+    int64_t seq = lii_sq_export_order_swap(&in->order, sqlite3_column_int64(row, 0));
+    li_status status = LI_OK;
+    sqlite3_stmt *st = NULL;
+    char sql[400];
+
+    if (seq == sqlite3_column_int64(row, 0))
+        return one_event(in, row);
+    snprintf(sql, sizeof sql, "%s WHERE e.seq = %lld", row_sql, (long long)seq);
+    if (sqlite3_prepare_v2(in->db, sql, -1, &st, NULL) == SQLITE_OK && sqlite3_step(st) == SQLITE_ROW)
+        status = one_event(in, st);
+    else
+        say(in, "event %lld: %s", (long long)seq, sqlite3_errmsg(in->db));
+    sqlite3_finalize(st);
     return status;
 }
 
@@ -339,7 +363,7 @@ static int walk(inspector *in, int is_back, int64_t *at, int64_t stop, li_status
 
         if (is_back && seq <= stop)
             break;
-        *status = one_event(in, st);
+        *status = next_event(in, st);
         *at = seq;
     }
     sqlite3_finalize(st);
@@ -361,7 +385,7 @@ static li_status probe(inspector *in, int64_t first, int64_t last)
     for (; at < (last < most ? last : most) && status == LI_OK; at++) {
         sqlite3_bind_int64(st, 1, at);
         if (sqlite3_step(st) == SQLITE_ROW)
-            status = one_event(in, st);
+            status = next_event(in, st);
         sqlite3_reset(st);
     }
     sqlite3_finalize(st);
@@ -472,7 +496,10 @@ li_status li_sqlite_export(const char *path, size_t path_len, li_sqlite_report *
         read_clock(&in);
         in.n_bad = 0;            /* it is of no line */
         report_log(&in);
-        status = each_event(&in);
+        if (in.report.schema >= LII_SQ_SCHEMA_TENANTS)
+            status = lii_sq_export_order_read(&in.order, &in.q, in.db);
+        if (status == LI_OK)
+            status = each_event(&in);
         if (status == LI_OK)
             status = each_setting(&in);
         status = end(&in, status, report, err);

@@ -135,6 +135,7 @@ static li_status submit_row(lii_outbox *box, lii_outbox_row *row, li_error *err)
     options.flags = row->replaces ? LI_INVOKE_REPLACE : 0;
     options.not_before_ms = (uint64_t)(row->run_at * 1000);
     options.unique_key = row->unique_key;
+    options.order_key = row->order_key;
     row->receipt = (li_store_change){ .table = receipts, .key = row->claim, .value = lii_slice(box->path, LI_Z) };
     offer_receipt(box->q, &row->receipt);
     status = li_event_submit(box->engine, row->function.ptr, row->function.len, row->payload.ptr, row->payload.len,
@@ -162,16 +163,24 @@ static int is_fault_of_row(li_status status)
     }
 }
 
-/* Submits the rows that have no receipt, and stops at a failure that may pass, such as a full queue. */
+/* Submits the rows that have no receipt and need not wait. It stops at a failure that may pass, such as a full queue. */
 static li_status submit_rows(lii_outbox *box, li_error *err)
 {
     size_t i;
 
+    pthread_mutex_lock(&box->q->db.lock);
+    box->q->db.has_refused_receipt = 0;
+    pthread_mutex_unlock(&box->q->db.lock);
     for (i = 0; i < box->n_rows; i++) {
         lii_outbox_row *row = &box->rows[i];
         li_status status;
 
         if (row->is_queued)
+            continue;
+        status = lii_outbox_hold_in_order(box, row, err);
+        if (status != LI_OK)
+            return status;
+        if (row->is_held)
             continue;
         status = submit_row(box, row, err);
         if (status == LI_E_BUSY) { /* a job with the same key is not committed yet */
@@ -219,19 +228,25 @@ static void log_warning(const lii_outbox *box, const char *what, const li_error 
     li_part_log(box->engine, LI_LOG_WARN, line);
 }
 
+static const char *refusal_of(const lii_outbox_row *row)
+{
+    if (row->is_held)
+        return "is held";
+    return row->error.detail == LI_DETAIL_FUNCTION_NOT_FOUND ? "waits for its function" : "is invalid";
+}
+
 static void note_refused_rows(lii_outbox *box)
 {
     for (size_t i = 0; i < box->n_rows; i++) {
         const lii_outbox_row *row = &box->rows[i];
-        int lacks_function = row->error.detail == LI_DETAIL_FUNCTION_NOT_FOUND;
         char what[80];
 
         if (!row->error.text[0])
             continue;
-        if (lacks_function)
+        box->review.has_held |= row->is_held;
+        if (row->error.detail == LI_DETAIL_FUNCTION_NOT_FOUND)
             lii_outbox_note_missing(box, row->function);
-        snprintf(what, sizeof what, "row %lld of the outbox %s", (long long)row->id,
-                 lacks_function ? "waits for its function" : "is invalid");
+        snprintf(what, sizeof what, "row %lld of the outbox %s", (long long)row->id, refusal_of(row));
         log_warning(box, what, &row->error);
     }
 }
@@ -325,6 +340,7 @@ static int32_t poll_outbox(void *self)
     status = read_batch(box, &err);
     if (status == LI_OK && box->n_rows > 0)
         status = box->rows[0].is_large ? settle_rows(box, &err) : move_rows(box, &err);
+    lii_outbox_order_end(box);
     atomic_fetch_sub(&box->q->is_reading_outbox, 1);
     report_poll(box, status, &err);
     result = feed_result(box, status);

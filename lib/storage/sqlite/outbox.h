@@ -17,6 +17,14 @@
 /* These limit a batch, and with it how long the application's write lock is held. */
 enum { LII_OUTBOX_ROWS = 1024, LII_OUTBOX_BYTES = 1 << 20 };
 
+/* The column order_key of the row whose id is the argument. The application may add that column at any time, or never. In
+ * a table without it, the name refers to the enclosing query, where it is NULL. */
+#define LII_OUTBOX_ORDER_KEY(id) \
+    "(SELECT (SELECT order_key FROM lambdainvoke_outbox WHERE id = " id ") FROM (SELECT NULL AS order_key))"
+
+/* The error of a held row begins with these words. */
+#define LII_OUTBOX_HELD "waits for an earlier row with its order key"
+
 /* A claimed row. Its texts are copies, so that no lock of the database is held while it is queued. */
 typedef struct lii_outbox_row {
     int64_t id;
@@ -24,17 +32,23 @@ typedef struct lii_outbox_row {
     li_slice function;
     li_slice payload;
     li_slice unique_key;
-    double run_at; /* Unix seconds; 0: now; negative: invalid */
-    int replaces;  /* 0 or 1; negative: invalid */
+    li_slice order_key; /* ptr is NULL if it has none */
+    double run_at;      /* Unix seconds; 0: now; negative: invalid */
+    int replaces;       /* 0 or 1; negative: invalid */
     li_store_change receipt;
     int is_queued;
+    int is_held;    /* its error says that it waits for an earlier row with its order key */
     int is_large;   /* it could not be loaded, so only its ID is known, and it is the batch's only row */
     li_error error; /* its text is empty unless the row is invalid */
 } lii_outbox_row;
 
-/* The search for refused rows whose function exists by now (outbox_missing.c). */
+/* The search for refused rows that can be queued by now (outbox_missing.c). */
 typedef struct lii_outbox_review {
     int is_due;
+    int is_first;     /* since the database was opened */
+    int has_held;     /* some rows wait for an earlier one with their order key */
+    uint64_t took_ns; /* for the steps of this review */
+    uint64_t next_ns; /* when the held rows are reviewed again */
     int64_t next_id;
     size_t n_names;
     lii_buf names; /* of the functions that are still missing, each with a NUL */
@@ -51,6 +65,7 @@ typedef struct lii_outbox {
     lii_sq_locking locking;
     const char *vfs;
     int has_table;
+    sqlite3_stmt *previous_row; /* outbox_order.c; NULL between polls */
     int may_have_receipts;
     li_status warned;         /* the failure that was logged last */
     uint64_t busy_warning_ns; /* when a lock has lasted long enough for a warning; 0: the last poll met no lock */
@@ -79,6 +94,12 @@ void lii_outbox_note_missing(lii_outbox *box,
                              li_slice function); /* a row was refused, because this function is missing */
 void lii_outbox_review_begin(lii_outbox *box);
 li_status lii_outbox_review_step(lii_outbox *box, li_error *err); /* repeat it while review.is_due */
+
+/* outbox_order.c. Call the first for each row of a batch in turn, when the earlier ones have their errors. */
+li_status lii_outbox_hold_in_order(lii_outbox *box, lii_outbox_row *row, li_error *err);
+/* Finds the last earlier row with the same function and order key. Returns SQLITE_ROW, SQLITE_DONE or an error. */
+int lii_outbox_previous_row(lii_outbox *box, int64_t id, int64_t *previous_id, int *has_error);
+void lii_outbox_order_end(lii_outbox *box); /* at the end of each poll */
 
 /* outbox_large.c. After the first, a statement fails with SQLITE_TOOBIG in place of loading a value that is far too large
  * for a job. It returns the previous SQLITE_LIMIT_LENGTH, which the caller restores. */

@@ -6,9 +6,9 @@
 
 #include "storage/sqlite/outbox.h"
 
-enum { LARGE_COLUMNS = 4, LARGE_NOTE_BYTES = 80, LARGE_PIECE_BYTES = 64 << 10 };
+enum { LARGE_COLUMNS = 5, LARGE_ORDER_KEY = 4, LARGE_NOTE_BYTES = 80, LARGE_PIECE_BYTES = 64 << 10 };
 
-static const char *const large_columns[LARGE_COLUMNS] = { "function", "payload", "run_at", "unique_key" };
+static const char *const large_columns[LARGE_COLUMNS] = { "function", "payload", "run_at", "unique_key", "order_key" };
 
 /* Twice the payload limit allows for a database in UTF-16. A row that is only a little too large stays whole. */
 static int max_value_bytes(const lii_outbox *box)
@@ -79,7 +79,7 @@ static int copy_value(lii_outbox *box, sqlite3_blob *from, char note[LARGE_NOTE_
     return rc;
 }
 
-/* Leaves the note empty if the value stays. SQLITE_ERROR means that it is NULL or a number, or that SQLite cannot read
+/* Leaves the note empty if the value stays. SQLITE_ERROR means that it is missing, NULL or a number, or that SQLite cannot read
  * this kind of table in pieces. */
 static int copy_column_if_large(lii_outbox *box, int64_t id, const char *column, char note[LARGE_NOTE_BYTES])
 {
@@ -95,12 +95,15 @@ static int copy_column_if_large(lii_outbox *box, int64_t id, const char *column,
     return rc;
 }
 
-/* coalesce does not read its second argument if the first is not NULL. */
+#define WRITE_NOTES \
+    "UPDATE lambdainvoke_outbox SET function = coalesce(?1, function), payload = coalesce(?2, payload), " \
+    "run_at = coalesce(?3, run_at), unique_key = coalesce(?4, unique_key), error = ?6, claim = NULL"
+
+/* coalesce does not read its second argument if the first is not NULL. The table may lack the column order_key. */
 static int write_notes(lii_outbox *box, const lii_outbox_row *row, char notes[LARGE_COLUMNS][LARGE_NOTE_BYTES])
 {
-    static const char sql[] =
-        "UPDATE lambdainvoke_outbox SET function = coalesce(?1, function), payload = coalesce(?2, payload), "
-        "run_at = coalesce(?3, run_at), unique_key = coalesce(?4, unique_key), error = ?5, claim = NULL WHERE id = ?6";
+    const char *sql = notes[LARGE_ORDER_KEY][0] ? WRITE_NOTES ", order_key = ?5 WHERE id = ?7"
+                                                : WRITE_NOTES " WHERE id = ?7";
     sqlite3_stmt *st;
     int rc = sqlite3_prepare_v2(box->q->outbox_db, sql, -1, &st, NULL);
 
@@ -109,8 +112,8 @@ static int write_notes(lii_outbox *box, const lii_outbox_row *row, char notes[LA
     for (int i = 0; i < LARGE_COLUMNS; i++)
         if (notes[i][0])
             sqlite3_bind_text(st, i + 1, notes[i], -1, SQLITE_STATIC);
-    sqlite3_bind_text(st, 5, row->error.text, -1, SQLITE_STATIC);
-    sqlite3_bind_int64(st, 6, row->id);
+    sqlite3_bind_text(st, 6, row->error.text, -1, SQLITE_STATIC);
+    sqlite3_bind_int64(st, 7, row->id);
     sqlite3_step(st);
     return sqlite3_finalize(st);
 }
@@ -131,10 +134,11 @@ static int write_notes_without_wiping(lii_outbox *box, const lii_outbox_row *row
     return rc;
 }
 
+#define LARGE_VALUES "function, payload, run_at, unique_key, " LII_OUTBOX_ORDER_KEY("?1")
+
 int lii_outbox_settle_large(lii_outbox *box, lii_outbox_row *row)
 {
-    static const char read_row[] =
-        "SELECT function, payload, run_at, unique_key FROM lambdainvoke_outbox WHERE id = ?1";
+    static const char read_row[] = "SELECT " LARGE_VALUES " FROM lambdainvoke_outbox WHERE id = ?1";
     char notes[LARGE_COLUMNS][LARGE_NOTE_BYTES];
     int usual_limit = lii_outbox_limit_values(box);
     int rc = run_with_number(box->q->outbox_db, read_row, row->id);

@@ -4,7 +4,7 @@
 #include "storage/sqlite/outbox.h"
 
 #define CLAIM_IS_OURS "claim BETWEEN ?1 AND ?1 || 'g'" /* the queue's ID, and then any hexadecimal digits */
-#define NEW_ROWS "FROM lambdainvoke_outbox WHERE error IS NULL AND claim IS NULL ORDER BY id LIMIT ?2"
+#define NEW_ROWS "FROM lambdainvoke_outbox AS fresh WHERE error IS NULL AND claim IS NULL ORDER BY id LIMIT ?2"
 #define CLAIMED_ROWS \
     "FROM lambdainvoke_outbox AS claimed WHERE id IN " \
     "(SELECT id FROM lambdainvoke_outbox WHERE error IS NULL AND " CLAIM_IS_OURS " LIMIT ?2) ORDER BY id LIMIT ?2"
@@ -22,7 +22,7 @@ static const char outbox_schema[] =
     "PRAGMA synchronous = EXTRA; " LII_SQ_FULL_FSYNC ";"
     "CREATE TABLE IF NOT EXISTS lambdainvoke_outbox("
     "id INTEGER PRIMARY KEY, function TEXT NOT NULL, payload TEXT, run_at REAL, unique_key TEXT, error TEXT, claim TEXT, "
-    "replaces INTEGER);"
+    "replaces INTEGER, order_key TEXT);"
     "SELECT id, function, payload, run_at, unique_key, error, claim FROM lambdainvoke_outbox LIMIT 0;"
     "CREATE INDEX IF NOT EXISTS lambdainvoke_outbox_claim ON lambdainvoke_outbox(claim) WHERE error IS NULL";
 
@@ -120,6 +120,7 @@ static li_status check_id_column(lii_outbox *box, li_error *err)
 
 void lii_outbox_disconnect(lii_outbox *box)
 {
+    lii_outbox_order_end(box);
     sqlite3_close(box->q->outbox_db);
     box->q->outbox_db = NULL;
     box->has_table = 0;
@@ -176,6 +177,7 @@ li_status lii_outbox_connect(lii_outbox *box, li_error *err)
         status = lii_outbox_result(box, warn_of_other_claims(box), err);
     box->has_table = status == LI_OK;
     lii_outbox_review_begin(box);
+    box->review.is_first = 1;
     return status;
 }
 
@@ -254,8 +256,10 @@ static int copy_row(lii_outbox *box, sqlite3_stmt *st, lii_outbox_row *row)
     if (time_type != SQLITE_TEXT && time_type != SQLITE_BLOB)
         row->run_at = sqlite3_column_double(st, 1);
     row->replaces = sqlite3_column_int(st, 6);
-    return copy_column(box, st, 2, &row->claim) && copy_column(box, st, 3, &row->function) &&
-           copy_column(box, st, 4, &row->payload) && copy_column(box, st, 5, &row->unique_key);
+    if (!copy_column(box, st, 2, &row->claim) || !copy_column(box, st, 3, &row->function))
+        return 0;
+    return copy_column(box, st, 4, &row->payload) && copy_column(box, st, 5, &row->unique_key) &&
+           copy_column(box, st, 7, &row->order_key);
 }
 
 /* Makes a batch of the first row that the statement selects, without reading its values. */
@@ -275,9 +279,10 @@ static int read_large_row(lii_outbox *box, const char *select_id)
 /* A batch ends before a row that is too large, which then begins the next one. */
 li_status lii_outbox_read(lii_outbox *box, li_error *err)
 {
+    static const char sql[] = "SELECT id, run_at, claim, function, payload, unique_key, " REPLACES
+                              ", " LII_OUTBOX_ORDER_KEY("claimed.id") " " CLAIMED_ROWS;
     sqlite3_stmt *st;
-    int rc = prepare_with(box, "SELECT id, run_at, claim, function, payload, unique_key, " REPLACES " " CLAIMED_ROWS,
-                          LII_OUTBOX_ROWS, &st);
+    int rc = prepare_with(box, sql, LII_OUTBOX_ROWS, &st);
     int has_memory = 1;
     int usual_limit;
 
@@ -302,6 +307,7 @@ void lii_outbox_free_rows(lii_outbox *box)
         lii_free(&box->q->allocator, (void *)row->function.ptr);
         lii_free(&box->q->allocator, (void *)row->payload.ptr);
         lii_free(&box->q->allocator, (void *)row->unique_key.ptr);
+        lii_free(&box->q->allocator, (void *)row->order_key.ptr);
     }
 }
 
@@ -311,8 +317,10 @@ void lii_outbox_free_rows(lii_outbox *box)
  * SQLITE_TOOBIG if the first row is too large. */
 static int measure_batch(lii_outbox *box, int64_t *n_rows)
 {
+    static const char sql[] =
+        "SELECT function, payload, run_at, unique_key, " LII_OUTBOX_ORDER_KEY("fresh.id") " " NEW_ROWS;
     sqlite3_stmt *st;
-    int rc = prepare_with(box, "SELECT function, payload, run_at, unique_key " NEW_ROWS, LII_OUTBOX_ROWS, &st);
+    int rc = prepare_with(box, sql, LII_OUTBOX_ROWS, &st);
     int64_t bytes = 0;
     int usual_limit;
 

@@ -50,7 +50,12 @@ li_status lii_sq_outbox_remember(lii_sq *q, const char *path)
 
 /* ---- the rows */
 
-#define CHOSEN_ROWS "FROM lambdainvoke_outbox WHERE (?1 = '' OR function = ?1 OR function GLOB ?1 || ':*') AND id >= ?2"
+/* The parts of the column function before its first @, and from that on. ?1 and ?4 are the same parts of the filter. */
+#define WITHOUT_TENANT "substr(function, 1, instr(function || '@', '@') - 1)"
+#define AT_TENANT "substr(function, instr(function || '@', '@'))"
+#define CHOSEN_ROWS \
+    "FROM lambdainvoke_outbox WHERE (?1 = '' OR " WITHOUT_TENANT " = ?1 OR function GLOB ?1 || ':*') " \
+    "AND (?4 = '' OR " AT_TENANT " = ?4) AND id >= ?2"
 
 /* Text is converted to UTF-8, and a blob is not. */
 static li_slice text_in_column(sqlite3_stmt *st, int i)
@@ -63,17 +68,20 @@ static li_slice text_in_column(sqlite3_stmt *st, int i)
 static int visit_outbox_entries(sqlite3 *db, const lii_outbox_query *query)
 {
     static const char count[] =
-        "SELECT substr(function, 1, 200), max(substr(error, 1, 256)), count(*) - count(error), count(error), 0, '' " CHOSEN_ROWS
+        "SELECT substr(" WITHOUT_TENANT
+        ", 1, 200), max(substr(error, 1, 256)), count(*) - count(error), count(error), 0, '' " CHOSEN_ROWS
         " GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT ?3";
     static const char list[] =
-        "SELECT substr(function, 1, 200), substr(error, 1, 256), 0, 0, id, substr(payload, 1, 256) " CHOSEN_ROWS
+        "SELECT substr(function, 1, 450), substr(error, 1, 256), 0, 0, id, substr(payload, 1, 256) " CHOSEN_ROWS
         " AND error IS NOT NULL ORDER BY id LIMIT ?3";
+    size_t name_len = strcspn(query->function, "@");
     sqlite3_stmt *st;
     int rc = sqlite3_prepare_v2(db, query->is_count ? count : list, -1, &st, NULL);
 
     if (rc != SQLITE_OK)
         return rc;
-    sqlite3_bind_text(st, 1, query->function, -1, SQLITE_STATIC);
+    sqlite3_bind_text(st, 1, query->function, (int)name_len, SQLITE_STATIC);
+    sqlite3_bind_text(st, 4, query->function + name_len, -1, SQLITE_STATIC);
     sqlite3_bind_int64(st, 2, query->first_id);
     sqlite3_bind_int64(st, 3, query->max);
     while (sqlite3_step(st) == SQLITE_ROW) {

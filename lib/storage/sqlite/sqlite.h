@@ -277,6 +277,7 @@ typedef struct lii_sq {
         size_t n_changes;
         uint32_t leaving[LII_SQ_BATCH_LANES]; /* forgotten lanes, taken like the changes */
         size_t n_leaving;
+        int has_refused_receipt; /* a put of the outbox's batch has failed, so its later ones must fail too */
         int has_tenants_schema;  /* the header of FILE itself has LII_SQ_SCHEMA_TENANTS */
         lii_sq_gone *gone;       /* of them, those whose rows go: in order of number */
         struct {
@@ -562,6 +563,17 @@ void lii_sq_lanes_loaded_locked(lii_sq *q);
 void lii_sq_lanes_take_locked(lii_sq *q);
 int lii_sq_lanes_delete(lii_sq *q);            /* in the transaction, before its puts; returns SQLite's status */
 void lii_sq_lanes_deleted_locked(lii_sq *q);
+
+/* ---- export_order.c */
+typedef struct lii_sq_export_order {
+    lii_buf by_seq;              /* the events that have LI_TAIL_ORDER_PLACE */
+    lii_buf by_place;
+} lii_sq_export_order;
+
+void lii_sq_export_order_init(lii_sq_export_order *order, const li_allocator *allocator);
+li_status lii_sq_export_order_read(lii_sq_export_order *order, const lii_sq *q, sqlite3 *db); /* fails only without memory */
+int64_t lii_sq_export_order_swap(const lii_sq_export_order *order, int64_t seq); /* the event to export instead of this one */
+void lii_sq_export_order_fini(lii_sq_export_order *order);
 
 /* ---- format.c */
 int lii_sq_needs_tenants_schema(const lii_sq_lane *lane, const li_event_header *header, const char *tail);

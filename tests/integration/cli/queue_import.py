@@ -1,10 +1,13 @@
-"""`lambdainvoke queue import` skips an event whose key another event has, and does not count it as imported."""
+"""`lambdainvoke queue import` skips an event whose key another event has, and does not count it as imported.
+Tenants and order keys survive a move between the storages."""
 
 import base64
+import contextlib
 import json
 import os
 import resource
 import signal
+import sqlite3
 import struct
 import subprocess
 import tempfile
@@ -14,7 +17,8 @@ from typing import Any
 from database import database
 from serve import BUILD, skip
 
-IDEMPOTENCY_KEY, UNIQUE_KEY, SENDER = 3, 6, 10  # LI_TAIL_*
+IDEMPOTENCY_KEY, UNIQUE_KEY, SENDER, ORDER_KEY = 3, 6, 10, 11  # LI_TAIL_*
+PARKED_MS = 1 << 50
 SKIPPED = "%d events skipped, because other events have their unique or idempotency keys"
 
 
@@ -55,6 +59,34 @@ def test_idempotency_keys(uri: str) -> None:
     assert queue("import", uri, text=event(9, "a", IDEMPOTENCY_KEY)) == [imported(0, 0), SKIPPED % 1]
 
 
+def stored_order(path: str) -> list[tuple[str, bool, int]]:
+    """The payload of each event in an SQLite file, whether it is parked, and its place, which ends its tail."""
+    with contextlib.closing(sqlite3.connect(path)) as db:
+        rows = db.execute("SELECT head, data FROM event ORDER BY seq").fetchall()
+    return [(data[:2].decode(), struct.unpack_from("<Q", head, 24)[0] >= PARKED_MS, struct.unpack("=Q", data[-8:])[0]) for head, data in rows]
+
+
+def test_tenants_and_order_survive_moves(folder: str, uri: str) -> None:
+    first, last = os.path.join(folder, "first.db"), os.path.join(folder, "last.db")
+    name = "mail:live@a b:c@" + "d" * 250
+    lines = [event(n, "ab"[n % 2], ORDER_KEY, function=name, dueMs=1766000000100 - n) for n in range(20, 26)]
+    queue("import", first, text="".join(lines))
+    assert stored_order(first) == [(str(n), n > 21, n - 19) for n in range(20, 26)], stored_order(first)
+    queue("import", uri, text="\n".join(queue("export", first)) + "\n")
+    moved = [line for line in queue("export", uri) if name in line]
+    assert all(base64.b64decode(json.loads(line)["event"]["tailBase64"])[9:] == b"" for line in moved), moved
+    queue("import", last, text=event(19, "a", ORDER_KEY, function=name))
+    queue("import", last, text="\n".join(moved) + "\n")
+    stored = stored_order(last)
+    assert [place for _, _, place in stored] == list(range(1, 8)), stored
+    assert [payload for payload, is_parked, _ in stored if not is_parked] == ["19", "21"], stored
+    events = [json.loads(line)["event"] for line in queue("export", last)]
+    numbers = [int(one["payload"]) for one in events[1:]]
+    assert sorted(numbers, key=lambda n: n % 2) == [20, 22, 24, 21, 23, 25], numbers
+    assert all(one["function"] == name for one in events), events
+    assert all(abs(one["dueMs"] + int(one["payload"]) - 1766000000100) < 60000 for one in events), events
+
+
 def test_numbers_are_right_or_refused(path: str) -> None:
     queue("import", path, text=event(1, "a", dueMs="1898457794450", starts="2"))
     [exported] = [json.loads(line)["event"] for line in queue("export", path)]
@@ -86,4 +118,6 @@ with tempfile.TemporaryDirectory() as folder:
 with database("-c", "fsync=off") as db:
     test_unique_keys(db.uri())
     test_idempotency_keys(db.uri())
+    with tempfile.TemporaryDirectory() as folder:
+        test_tenants_and_order_survive_moves(folder, db.uri())
 print("an import skips and reports the events whose keys are taken")
