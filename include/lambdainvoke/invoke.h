@@ -12,7 +12,8 @@ enum { LI_REQUEST_RESPONSE = 0, LI_EVENT = 1, LI_DRY_RUN = 2 };             /* t
 enum { LI_LOG_TYPE_NONE = 0, LI_LOG_TYPE_TAIL = 1 };                        /* log_type */
 enum { LI_INVOKE_TRUSTED = 1,                                               /* flags: the payload is known to be JSON */
        LI_INVOKE_WITH_ID = 2,                                               /* a synchronous call uses request_id as its request ID */
-       LI_INVOKE_REPLACE = 4 };                                             /* an event replaces the one with its unique_key */
+       LI_INVOKE_REPLACE = 4,                                               /* an event replaces the one with its unique_key */
+       LI_INVOKE_INHERITED_TENANT = 8 }; /* tenant is the sending handler's. It counts only in a job queue, and not for NAME@TENANT */
 enum { LI_IDEMPOTENCY_KEY_MAX = 256, LI_TENANT_MAX = 256 };
 enum { LI_FUNCTION_ERROR_NONE = 0, LI_FUNCTION_ERROR_UNHANDLED = 1, LI_FUNCTION_ERROR_HANDLED = 2 };
 

@@ -31,7 +31,7 @@ static void interrupt_if_due_locked(const engine_closing *c, li_invocation *inv)
     if (atomic_load(&inv->state) != LII_INV_PENDING)
         return;
     since_ns = inv->start_ns > c->began_ns ? inv->start_ns : c->began_ns;
-    if (inv->deadline_ns <= now_ns || (now_ns - since_ns) / LI_MS_NS < c->grace_ms)
+    if ((inv->deadline_ns <= now_ns && !inv->is_overdue) || (now_ns - since_ns) / LI_MS_NS < c->grace_ms)
         return;
     if (c->may_interrupt && !c->may_interrupt(c->user, inv))
         return;

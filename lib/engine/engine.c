@@ -206,6 +206,8 @@ static void init_tables(li_engine *engine)
     lii_table_init(&engine->locked.unopened.names, &engine->allocator);
     lii_table_init(&engine->locked.cancelled.ids, &engine->allocator);
     lii_keys_init(engine);
+    lii_tenants_init(engine);
+    lii_order_init(engine);
     lii_heap_init(&engine->locked.timers.heap, &engine->allocator);
     lii_heap_init(&engine->locked.timers.deadlines, &engine->allocator);
     engine->wakeup.fd = -1;
@@ -224,6 +226,17 @@ static void attach(li_engine *engine)
     lii_clock_attach(engine->clock, u);
 }
 
+/* Each of these may refer to the later ones. */
+static void free_functions(li_engine *engine)
+{
+    lii_order_free(engine);
+    lii_keys_free(engine);
+    lii_tenants_free(engine);
+    lii_functions_free(engine);
+    lii_lanes_free(engine);
+    lii_resources_free(engine);
+}
+
 static void destroy(li_engine *engine)
 {
     li_allocator allocator = engine->inner;
@@ -235,7 +248,6 @@ static void destroy(li_engine *engine)
     lii_table_fini(&engine->locked.targets.local_queues);
     lii_undelivered_free(engine);
     lii_table_free_values(&engine->locked.unopened.names);
-    lii_keys_free(engine);
     lii_cancels_free(engine);
     lii_streams_free(engine);
     lii_heap_fini(&engine->locked.timers.heap);
@@ -305,7 +317,7 @@ static li_status open_backends(li_engine *engine, int seed_is_ours, li_error *er
         status = lii_cancels_restore(engine, err);
     lii_queue_host_init(engine);
     engine->queue_host.found = lii_queue_found;
-    engine->queue_host.lend = lii_credits_lend;
+    engine->queue_host.lend = lii_tenants_lend;
     engine->queue_host.internal = engine->is_virtual ? NULL : &engine->sharing;
     engine->sharing.settings_changed = lii_follower_wake;
     engine->sharing.idempotency_ms = idempotency_window_ms;
@@ -318,6 +330,7 @@ static li_status open_backends(li_engine *engine, int seed_is_ours, li_error *er
         if (status != LI_OK)
             engine->queue_ops.close(engine->queue);
     }
+    lii_order_restored(engine);
     if (status == LI_OK)
         lii_settings_restored(engine);
     else
@@ -433,9 +446,7 @@ li_status lii_engine_new(li_engine **out, const li_engine_options *options, cons
     if (status == LI_OK)
         status = start_parts(engine, &o, err);
     if (status != LI_OK) {
-        lii_functions_free(engine);
-        lii_lanes_free(engine);
-        lii_resources_free(engine);
+        free_functions(engine);
         lii_backends_free(&o);
         destroy(engine);
         return status;
@@ -458,17 +469,19 @@ static uint64_t drop_lane(li_engine *engine, uint32_t number)
 {
     uint64_t n_dropped = 0;
     li_lease lease;
+    lii_lane_ref in;
     size_t n = 0;
 
+    if (!lii_lane_ref_open(engine, number, &in))
+        return 0;
     while (engine->queue_ops.take(engine->queue, number, UINT64_MAX, UINT64_MAX, 1, &lease, &n) == LI_OK && n == 1) {
-        lii_lane *lane = number < engine->locked.lanes.n ? engine->locked.lanes.by_number[number] : NULL;
-
-        lii_journal(engine, LI_STEP_DROPPED, &lease.header->id, lane ? lane->name : "", lease.header->starts,
+        lii_journal(engine, LI_STEP_DROPPED, &lease.header->id, in.lane->name, lease.header->starts,
                     li_drop_name(LI_DROP_ENGINE_FREED));
         engine->queue_ops.ack(engine->queue, &lease.token, 1);
         lii_outcome_counted(engine, LI_EVENT_DROPPED, 1);
         n_dropped++;
     }
+    lii_lane_ref_close(&in);
     return n_dropped;
 }
 
@@ -485,7 +498,7 @@ static void drop_waiting(li_engine *engine)
     engine->queue_ops.stats(engine->queue, UINT32_MAX, &stats);
     if (stats.leased > engine->locked.unsettled.n)
         n_lost = stats.leased - engine->locked.unsettled.n;
-    for (i = 0; i < engine->locked.lanes.n; i++)
+    for (i = 0; i < lii_lane_numbers(engine); i++)
         n_lost += drop_lane(engine, (uint32_t)i);
     lii_unstored_report_events(engine, n_lost);
 }
@@ -563,6 +576,7 @@ static void take_apart(li_engine *engine)
     lii_unsettled_free(engine);
     lii_outcomes_save(engine);
     lii_rates_store_exactly(engine);
+    lii_tenants_store_starts(engine);
     queue = engine->queue_ops;
     retry = engine->retry_ops;
     metrics = engine->metrics_ops;
@@ -575,9 +589,7 @@ static void take_apart(li_engine *engine)
     lii_stop_report_results(engine);
     store.close(store_self);
     lii_loss_flush(engine);
-    lii_functions_free(engine);
-    lii_lanes_free(engine);
-    lii_resources_free(engine);
+    free_functions(engine);
     lii_quarantine_free(engine);
     if (queue.free)
         queue.free(queue_self);

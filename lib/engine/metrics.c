@@ -28,11 +28,15 @@ static void add(li_metrics *m, const li_metrics *more)
 /* A shared queue's counts lag. On a virtual clock, its next_due would commit, which reading the metrics must not do. */
 static int may_have_due_event(const lii_lane *lane)
 {
-    const li_engine *engine = lane->engine;
+    li_engine *engine = lane->engine;
+    uint64_t n_pending;
 
     if (engine->queue_ops.caps & LI_QUEUE_SHARED)
         return !engine->is_virtual;
-    return lii_lane_counts(lane).pending > 0;
+    pthread_mutex_lock(&engine->lock);
+    n_pending = lii_lane_counts_locked(lane).pending;
+    pthread_mutex_unlock(&engine->lock);
+    return n_pending > 0;
 }
 
 /* Call it without the lock. A function's list of lanes only grows at its head. */
@@ -41,13 +45,13 @@ static uint64_t oldest_due_age_ms(li_function *function)
     li_engine *engine = function->engine;
     uint64_t now_ms = lii_engine_steady_ms(engine);
     uint64_t oldest_ms = now_ms;
-    const lii_lane *lane;
+    lii_lane *lane;
 
     pthread_mutex_lock(&engine->lock);
     lane = function->locked.lanes;
     pthread_mutex_unlock(&engine->lock);
     for (; lane; lane = lane->next) {
-        uint64_t due_ms = may_have_due_event(lane) ? lii_lane_oldest_due(lane) : UINT64_MAX;
+        uint64_t due_ms = may_have_due_event(lane) ? lii_lane_oldest_due(lane, 0) : UINT64_MAX;
 
         if (due_ms < oldest_ms)
             oldest_ms = due_ms;
@@ -108,7 +112,7 @@ static void of_function_locked(li_function *function, li_metrics *out)
     out->concurrent_executions = lii_function_busy_locked(function);
     for (lane = function->locked.lanes; lane; lane = lane->next) {
         const lii_code *code = lii_code_locked(function, lane->qualifier);
-        li_queue_stats stats = lii_lane_counts(lane);
+        li_queue_stats stats = lii_lane_counts_locked(lane);
 
         out->pending += stats.pending;
         out->leased += stats.leased;

@@ -232,6 +232,19 @@ static li_status find_named_target(li_engine *engine, int32_t which, const char 
                      lii_option_names[which], name, takes_function ? "queue, topic or function" : "queue or topic");
 }
 
+/* name is NAME@TENANT or NAME@*. */
+static li_status set_tenant_option(li_engine *engine, const char *name, lii_option *option, li_error *err)
+{
+    li_status status = lii_tenant_name_check(engine, name, &option->function, &option->variable, err);
+
+    if (status == LI_OK && option->which < LII_OPTION_TENANT_CONCURRENCY)
+        status = lii_error(err, LI_E_INVALID, LI_DETAIL_TENANT, "function",
+                           "a tenant has only a concurrency limit and a rate; set this option for %s", option->function);
+    if (status == LI_OK)
+        status = lii_options_declare(engine, option, 1, NULL, err);
+    return lii_function_note_wiring(engine, option->function, status);
+}
+
 li_status li_function_set_option(li_engine *engine, const char *function, int32_t which, int64_t number,
                                  const char *target, li_error *err)
 {
@@ -240,6 +253,12 @@ li_status li_function_set_option(li_engine *engine, const char *function, int32_
     lii_option option = { .function = found.name, .which = which, .number = number };
     li_status status = check_option_arguments(which, number, target, err);
 
+    if (status == LI_OK && function && strchr(function, '@')) {
+        option.function = NULL;
+        if (which == LI_OPTION_CONCURRENCY)
+            option.which = LII_OPTION_TENANT_CONCURRENCY;
+        return set_tenant_option(engine, function, &option, err);
+    }
     if (status == LI_OK)
         status = li_resource_find(engine, LI_RESOURCE_FUNCTION, function, &found, err);
     if (status == LI_OK && which == LI_OPTION_BACKOFF_MAX_MS)
@@ -260,8 +279,13 @@ li_status li_function_set_option(li_engine *engine, const char *function, int32_
 li_status li_jobs_set_rate_limit(li_engine *engine, const char *name, int64_t n, uint64_t period_ms, li_error *err)
 {
     lii_option option = { .which = LII_OPTION_RATE, .number = n, .cap = n == LI_UNLIMITED ? 0 : (int64_t)period_ms };
-    li_status status = lii_rate_check(engine, name, n, period_ms, &option.function, err);
+    li_status status;
 
+    if (name && strchr(name, '@')) {
+        option.which = LII_OPTION_TENANT_RATE;
+        return set_tenant_option(engine, name, &option, err);
+    }
+    status = lii_rate_check(engine, name, n, period_ms, &option.function, err);
     if (status == LI_OK && !option.function)
         return lii_rate_put(engine, name, n, period_ms, err);
     if (status == LI_OK)

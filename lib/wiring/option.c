@@ -12,6 +12,7 @@ const char *const lii_option_names[LII_OPTION_COUNT] = {
     [LI_OPTION_ON_SUCCESS] = "on_success", [LI_OPTION_ON_FAILURE] = "on_failure",
     [LII_OPTION_BACKOFF] = "backoff",      [LII_OPTION_JITTER] = "jitter",
     [LII_OPTION_VARIABLE] = "variable",    [LII_OPTION_RATE] = "rate",
+    [LII_OPTION_TENANT_CONCURRENCY] = "tenant_concurrency", [LII_OPTION_TENANT_RATE] = "tenant_rate",
 };
 
 static int is_of_event_config(int32_t which)
@@ -234,12 +235,27 @@ static int64_t read_rate_option(li_engine *engine, const lii_option *option)
     lii_option value = { 0 };
     uint64_t period_ms;
 
-    lii_rate_get(engine, option->function, &value.number, &period_ms);
+    if (option->which == LII_OPTION_TENANT_RATE)
+        lii_tenant_rate_get(engine, option->function, option->variable, &value.number, &period_ms);
+    else
+        lii_rate_get(engine, option->function, &value.number, &period_ms);
     value.cap = (int64_t)period_ms;
     return lii_option_checksum(&value);
 }
 
+static int64_t read_tenant_limit_option(li_engine *engine, const lii_option *option)
+{
+    const lii_option value = { .number = lii_tenant_limit_get(engine, option->function, option->variable) };
+
+    return lii_option_checksum(&value);
+}
+
 /* ---- any option */
+
+static int is_rate_option(int32_t which)
+{
+    return which == LII_OPTION_RATE || which == LII_OPTION_TENANT_RATE;
+}
 
 li_status lii_option_read(li_engine *engine, const lii_option *option, int64_t *checksum)
 {
@@ -247,8 +263,10 @@ li_status lii_option_read(li_engine *engine, const lii_option *option, int64_t *
         return read_variable_option(engine, option, checksum);
     if (is_of_event_config(option->which))
         *checksum = read_event_option(engine, option);
-    else if (option->which == LII_OPTION_RATE)
+    else if (is_rate_option(option->which))
         *checksum = read_rate_option(engine, option);
+    else if (option->which == LII_OPTION_TENANT_CONCURRENCY)
+        *checksum = read_tenant_limit_option(engine, option);
     else
         *checksum = read_function_option(engine, option);
     return LI_OK;
@@ -264,6 +282,10 @@ li_status lii_option_write(li_engine *engine, const lii_option *option, li_error
         status = write_event_option(engine, option, err);
     else if (option->which == LII_OPTION_RATE)
         status = lii_rate_put(engine, option->function, option->number, (uint64_t)option->cap, err);
+    else if (option->which == LII_OPTION_TENANT_RATE)
+        status = lii_tenant_rate_put(engine, option->function, option->variable, option->number, (uint64_t)option->cap, err);
+    else if (option->which == LII_OPTION_TENANT_CONCURRENCY)
+        status = lii_tenant_limit_put(engine, option->function, option->variable, option->number, err);
     else
         status = write_function_option(engine, option, err);
     if (status == LI_OK)
@@ -283,9 +305,9 @@ li_status lii_option_reset(li_engine *engine, const lii_option *option, li_error
     lii_baseline_get(engine, option->function, &baseline, NULL);
     if (option->which == LI_OPTION_TIMEOUT_MS)
         initial.number = baseline.timeout_ms;
-    else if (option->which == LI_OPTION_CONCURRENCY)
+    else if (option->which == LI_OPTION_CONCURRENCY || option->which == LII_OPTION_TENANT_CONCURRENCY)
         initial.number = LI_UNRESERVED;
-    else if (option->which == LII_OPTION_RATE)
+    else if (is_rate_option(option->which))
         initial.number = LI_UNLIMITED;
     else if (option->which == LI_OPTION_RECURSION)
         initial.number = LI_RECURSION_TERMINATE;

@@ -5,20 +5,30 @@
 
 /* ---- restoring */
 
-static const char *option_label(const lii_option *option)
+enum { LABEL_SIZE = 320 };
+
+static const char *option_label(const lii_option *option, char label[LABEL_SIZE])
 {
-    return option->which == LII_OPTION_VARIABLE ? option->variable : lii_option_names[option->which];
+    if (option->which == LII_OPTION_VARIABLE)
+        return option->variable;
+    if (option->which < LII_OPTION_TENANT_CONCURRENCY)
+        return lii_option_names[option->which];
+    snprintf(label, LABEL_SIZE, "%s of @%s", option->which == LII_OPTION_TENANT_RATE ? "rate" : "concurrency",
+             option->variable);
+    return label;
 }
 
 /* A value that the other settings do not allow stays as it is, and must not keep the engine from running. */
 static li_status check_change(lii_review *review, const lii_option *option, li_status status, const li_error *why)
 {
+    char label[LABEL_SIZE];
+
     if (status != LI_E_VALIDATION && status != LI_E_INVALID && status != LI_E_NOT_FOUND && status != LI_E_TOO_LARGE) {
         lii_error_copy(review->err, why);
         return status;
     }
     lii_log(lii_engine_logger(review->engine), LI_LOG_WARN, "%s: cannot make the setting %s follow the program: %s",
-            option->function, option_label(option), why->text);
+            option->function, option_label(option, label), why->text);
     return LI_OK;
 }
 
@@ -50,6 +60,7 @@ static li_status restore_value(lii_review *review, const lii_option *option, opt
 {
     int64_t value = lii_option_checksum(option);
     li_error why = LI_ERROR_INIT;
+    char label[LABEL_SIZE];
     li_status status = lii_claim_write(review->engine, option, claim, value, review->err);
 
     if (status != LI_OK || claim->current == value)
@@ -58,7 +69,7 @@ static li_status restore_value(lii_review *review, const lii_option *option, opt
     if (status != LI_OK)
         return check_change(review, option, status, &why);
     lii_log(lii_engine_logger(review->engine), LI_LOG_WARN, "%s: restored the setting %s", option->function,
-            option_label(option));
+            option_label(option, label));
     claim->current = value;
     return lii_claim_write(review->engine, option, claim, value, review->err);
 }
@@ -67,12 +78,13 @@ static li_status restore_value(lii_review *review, const lii_option *option, opt
 
 li_status lii_option_note_end(li_engine *engine, const lii_option *option, li_error *err)
 {
+    char label[LABEL_SIZE];
     option_claim claim;
     li_status status = lii_claim_read(engine, option, &claim, err);
 
     lii_log(lii_engine_logger(engine), LI_LOG_WARN, "%s: removed the %s %s, which the program no longer declares",
             option->function, option->which == LII_OPTION_VARIABLE ? "environment variable" : "setting",
-            option_label(option));
+            option_label(option, label));
     return status == LI_OK ? lii_claim_write(engine, option, &claim, 0, err) : status;
 }
 

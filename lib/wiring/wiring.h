@@ -37,9 +37,9 @@ int64_t lii_names_count(li_engine *engine, int32_t counter, const char *key, int
 typedef struct lii_option {
     const char *function; /* NAME or NAME:QUALIFIER */
     int32_t which;        /* LI_OPTION_* or LII_OPTION_* */
-    const char *variable; /* the name, for LII_OPTION_VARIABLE */
+    const char *variable; /* the name, for LII_OPTION_VARIABLE; the tenant or *, for LII_OPTION_TENANT_* */
     int64_t number;       /* the value is this, or text if its ptr is set */
-    int64_t cap;          /* the second number of LII_OPTION_BACKOFF, and the period of LII_OPTION_RATE */
+    int64_t cap;          /* the second number of LII_OPTION_BACKOFF, and the period of a rate */
     li_slice text;
 } lii_option;
 

@@ -35,6 +35,8 @@ li_status lii_failed_row_write(const lii_failed_row *row, lii_buf *out)
     }
     if (row->not_before_ms > 0)
         lii_json_member_u64(&w, "notBeforeMs", row->not_before_ms);
+    if (row->tenant[0])
+        lii_json_member_string(&w, "tenant", row->tenant, LI_Z);
     lii_json_close(&w, '}');
     return out->status;
 }
@@ -45,6 +47,7 @@ void lii_failed_row_read(li_slice value, lii_failed_row *row)
 
     lii_json_copy(lii_json_field(root, "function"), row->function, sizeof row->function);
     lii_json_copy(lii_json_field(root, "qualifier"), row->qualifier, sizeof row->qualifier);
+    lii_json_copy(lii_json_field(root, "tenant"), row->tenant, sizeof row->tenant);
     lii_json_copy(lii_json_field(root, "errorType"), row->error_type, sizeof row->error_type);
     lii_json_copy(lii_json_field(root, "errorMessage"), row->error_message, sizeof row->error_message);
     row->accepted_ms = lii_json_get_count(root, "acceptedMs");
@@ -74,15 +77,17 @@ static void write_base64(lii_json_writer *w, const char *name, li_slice bytes)
     lii_json_base64(w, bytes.ptr, bytes.len);
 }
 
-li_status lii_failed_input_write(li_slice payload, li_slice tenant, li_slice unique_key, lii_buf *out)
+li_status lii_failed_input_write(const lii_failed_input *input, lii_buf *out)
 {
     lii_json_writer w;
 
     lii_json_begin(&w, out);
     lii_json_open(&w, '{');
-    write_base64(&w, "payload", payload);
-    write_base64(&w, "tenant", tenant);
-    write_base64(&w, "uniqueKey", unique_key);
+    write_base64(&w, "payload", input->payload);
+    write_base64(&w, "tenant", input->tenant);
+    write_base64(&w, "uniqueKey", input->unique_key);
+    if (input->order_key.len > 0)
+        write_base64(&w, "orderKey", input->order_key);
     lii_json_close(&w, '}');
     return out->status;
 }
@@ -111,6 +116,9 @@ li_status lii_failed_input_read(li_slice value, lii_failed_input *input)
         return LI_E_NOMEM;
     if (!read_base64(root, "payload", bytes, &input->payload) || !read_base64(root, "tenant", bytes, &input->tenant) ||
         !read_base64(root, "uniqueKey", bytes, &input->unique_key))
+        return LI_E_CORRUPT;
+    input->order_key = lii_piece(NULL, 0);
+    if (lii_json_field(root, "orderKey").ptr && !read_base64(root, "orderKey", bytes, &input->order_key))
         return LI_E_CORRUPT;
     return LI_OK;
 }

@@ -7,6 +7,8 @@
 #ifndef LII_BASE_FORMAT_FAILED_H
 #define LII_BASE_FORMAT_FAILED_H
 
+#include <lambdainvoke/invoke.h>
+
 #include "base/buf.h"
 #include "base/slice.h"
 
@@ -33,6 +35,7 @@ int lii_failed_origin_find(const char *tail, uint32_t tail_len, lii_failed_origi
 typedef struct lii_failed_row {
     char function[LII_FAILED_FUNCTION_SIZE];
     char qualifier[136];
+    char tenant[LI_TENANT_MAX + 1]; /* that of the job's lane */
     char error_type[256];
     char error_message[3200]; /* 1024 bytes, each of which may have become a replacement character */
     uint64_t accepted_ms;
@@ -50,13 +53,14 @@ typedef struct lii_failed_input {
     li_slice payload;
     li_slice tenant;
     li_slice unique_key;
+    li_slice order_key;
 } lii_failed_input;
 
 li_status lii_failed_row_write(const lii_failed_row *row, lii_buf *out);
 void lii_failed_row_read(li_slice value, lii_failed_row *row);
 /* Sets the row's error_type from an error document. */
 void lii_failed_row_set_type(lii_failed_row *row, li_slice document);
-li_status lii_failed_input_write(li_slice payload, li_slice tenant, li_slice unique_key, lii_buf *out);
+li_status lii_failed_input_write(const lii_failed_input *input, lii_buf *out); /* it ignores input->bytes */
 /* input->bytes must be initialized. Errors: LI_E_NOMEM, LI_E_CORRUPT. */
 li_status lii_failed_input_read(li_slice value, lii_failed_input *input);
 

@@ -68,6 +68,8 @@
     X(async_jitter_percent, "async.jitter_percent", 0, 0, 100, "jitter_percent of a function whose event invoke config does not set it")  \
     X(missed_once, "schedule.missed_once", 0, 0, 1, "1: a schedule without the option missed runs once for all the times that it has missed") \
     X(idempotency_ms, "async.idempotency_ms", 300000, 1, INT64_MAX / 1000000, "how long an idempotency key is remembered")                \
+    X(tenants, "limits.tenants", 100000, 1, 10000000,                                                                                     \
+      "maximum number of tenants with settings of their own; above so many lanes of tenants, idle ones are forgotten at once")           \
     X(idempotency_keys, "limits.idempotency_keys", 100000, 0, 10000000,                                                                   \
       "maximum number of remembered idempotency keys; more fail with LI_E_FULL")                                                          \
     X(throttle_wake, "async.throttle_wake", 0, 0, 2,                                                                                      \

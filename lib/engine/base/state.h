@@ -82,6 +82,7 @@ struct li_engine {
     atomic_int phase;            /* LII_PHASE_*; changed under lock */
     atomic_int is_threaded;
     atomic_int is_isolating;     /* event/suspects.c: one event is to run alone, so no other starts; changed under lock */
+    atomic_ullong n_forgotten_lanes; /* event/tenants.c; it changes under lock */
     atomic_int has_priorities;   /* event/priority.c, invocation/poll.c: a function has had a priority; set under lock */
     void *queue;
 
@@ -181,6 +182,8 @@ struct li_engine {
         } known;
         lii_targets_state targets;       /* event/targets.c */
         lii_lanes_state lanes;           /* event/lane.c */
+        lii_tenants_state tenants;       /* event/tenants.c */
+        lii_order_state order;           /* event/order.c */
         lii_looks_state looks;           /* event/stalls.c */
         lii_outbox_state outbox;         /* feeder.c writes it for event/stalls.c */
         lii_ready_state ready;           /* event/priority.c */

@@ -19,6 +19,7 @@ typedef struct lii_slot_users {
     void (*process_free_locked)(li_function *function);      /* it was throttled for lack of a process, and can have one now */
     void (*wanted_locked)(li_function *function);            /* in poll mode, its events no longer wait for another process */
     li_status (*check)(li_engine *engine, li_error *err);    /* logs due events that do not start; without the lock */
+    void (*returned_locked)(li_invocation *invocation);      /* a tenant's handler that has outlasted its attempt is done */
 } lii_slot_users;
 
 /* A member of a circular list, or its head, which has no owner. */

@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/buf.h"
 #include "base/format/failed.h"
 #include "base/heap.h"
 #include "base/table.h"
@@ -78,6 +79,38 @@ typedef struct lii_lanes_state {
     lii_lane *blocked_first; /* waiting for a free slot, longest first */
     lii_lane *blocked_last;
 } lii_lanes_state;
+
+/* What the engine knows of one number of the queue's lanes. */
+typedef struct lii_lane_number {
+    lii_tenant_lane *tenant_lane; /* may be NULL */
+    const li_function *function;  /* of that lane */
+    uint64_t n_keys;              /* idempotency keys that the engine remembers under the number */
+} lii_lane_number;
+
+/* The member locked.tenants. */
+typedef struct lii_tenants_state {
+    lii_table by_name; /* NAME@TENANT -> lii_tenant */
+    lii_heap reviews;
+    lii_timer timer;
+    uint64_t sequence; /* orders the equal keys of a heap */
+    lii_lane_number *numbers;
+    size_t n_numbers;
+    uint64_t n_lanes;
+    uint64_t n_with_rules;
+} lii_tenants_state;
+
+/* The member locked.order. */
+typedef struct lii_order_state {
+    lii_table keys;   /* lane and order key -> lii_order_key */
+    lii_table jobs;   /* request ID -> lii_ordered_job */
+    lii_buf restored; /* while the engine opens */
+    lii_timer timer;
+    lii_order_key *first_listed, *last_listed; /* the keys whose first jobs the timer looks at */
+    int is_releasing; /* the timer runs */
+    uint64_t wait_ms; /* until its next run */
+    uint64_t n_flushes;
+    uint64_t last_place;
+} lii_order_state;
 
 /* The member locked.looks. */
 typedef struct lii_looks_state {

@@ -24,7 +24,12 @@ typedef struct lii_env lii_env;                  /* environment/environment.h */
 typedef struct lii_fault_plan lii_fault_plan;    /* base/faults.h */
 typedef struct lii_key lii_key;                  /* event/idempotency.c */
 typedef struct lii_lane lii_lane;                /* event/event.h */
+typedef struct lii_order_key lii_order_key;      /* event/order.c */
+typedef struct lii_ordered_job lii_ordered_job;  /* event/order.c */
 typedef struct lii_outcome_entry lii_outcome_entry; /* event/outcome.c */
+typedef struct lii_tenancy lii_tenancy;          /* function/tenant.h */
+typedef struct lii_tenant lii_tenant;            /* function/tenant.h */
+typedef struct lii_tenant_lane lii_tenant_lane;  /* event/tenant.h */
 
 /* A thread is inside a handler or callback of this engine. */
 typedef struct lii_visit {

@@ -27,8 +27,8 @@ static void deliver_twice(li_invocation *inv)
     options.flags = LI_INVOKE_TRUSTED | LI_INVOKE_WITH_ID;
     options.request_id = inv->id;
     options.trace = lii_piece(inv->trace_in, inv->trace_in_len);
-    if (inv->tenant[0])
-        options.tenant = lii_slice(inv->tenant, LI_Z);
+    if (lii_invocation_tenant(inv)[0])
+        options.tenant = lii_slice(lii_invocation_tenant(inv), LI_Z);
     li_invoke_begin(inv->engine, li_invocation_get_invoked_arn(inv), LI_Z, inv->payload, inv->payload_len, &options,
                     ignore_result, NULL);
 }

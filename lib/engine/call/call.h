@@ -14,7 +14,7 @@ static inline uint64_t lii_call_asks(const li_invoke_options *o)
     return (uint64_t)(uintptr_t)o->qualifier.ptr | (uint64_t)(uintptr_t)o->idempotency_key.ptr |
            (uint64_t)(uintptr_t)o->trace.ptr | (uint64_t)(uintptr_t)o->client_context.ptr | (uint64_t)(uintptr_t)o->tenant.ptr |
            ((uint32_t)o->type ^ LI_REQUEST_RESPONSE) | ((uint32_t)o->log_type ^ LI_LOG_TYPE_NONE) | o->delay_ms |
-           (uint64_t)(uintptr_t)o->unique_key.ptr |
+           (uint64_t)(uintptr_t)o->unique_key.ptr | (uint64_t)(uintptr_t)o->order_key.ptr |
            (o->flags & ~(uint32_t)LI_INVOKE_TRUSTED);
 }
 

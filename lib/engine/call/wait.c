@@ -22,6 +22,9 @@ li_status lii_call_check(li_engine *engine, const li_invoke_options *o, li_error
     if (o->unique_key.ptr && o->type != LI_EVENT)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_IDEMPOTENCY_KEY, "unique_key",
                          "a unique key is only supported for asynchronous invocations");
+    if (o->order_key.ptr && o->type != LI_EVENT)
+        return lii_error(err, LI_E_INVALID, LI_DETAIL_IDEMPOTENCY_KEY, "order_key",
+                         "an order key is only supported for asynchronous invocations");
     if (o->delay_ms > 0 && o->type != LI_EVENT)
         return lii_error(err, LI_E_INVALID, LI_DETAIL_NONE, "delay_ms", "a delay is only supported for asynchronous invocations");
     if ((lii_measured(o->client_context).len + 2) / 3 * 4 > (uint64_t)limit)
@@ -306,7 +309,7 @@ li_status lii_call_payload(li_engine *engine, li_function *function, const char 
     raw.active_ns = code ? code->active_ns : 0;
     pthread_mutex_unlock(&engine->lock);
     status = lii_payload_check(engine, &raw, o->type, o->flags, payload, len, err);
-    return status == LI_OK && (o->type != LI_DRY_RUN || o->tenant.ptr) ? lii_tenant_check(raw.flags, o->tenant, err) : status;
+    return status == LI_OK && (o->type != LI_DRY_RUN || o->tenant.ptr) ? lii_tenant_check(engine, raw.flags, o->tenant, err) : status;
 }
 
 /* ---- durable functions */
@@ -378,7 +381,7 @@ static li_status invoke_found(li_function *function, const char *qualifier, cons
     }
     status = lii_payload_check(engine, env->code, o->type, o->flags, &payload, &len, err);
     if (status == LI_OK && !(o->flags & LII_INVOKE_TURNS))       /* a replay has no tenant */
-        status = lii_tenant_check(env->code->flags, o->tenant, err);
+        status = lii_tenant_check(function->engine, env->code->flags, o->tenant, err);
     if (status == LI_OK)
         status = lii_recursion_check(function, o, err);
     if (status == LI_OK)
@@ -411,7 +414,7 @@ li_status lii_wait_by_handle(li_function *function, const char *payload, size_t 
         return status;
     o = lii_trace_inherit(function->engine, o, &storage);
     if (!o->qualifier.ptr && o->type == LI_REQUEST_RESPONSE && !o->client_context.ptr && !o->idempotency_key.ptr && !o->tenant.ptr &&
-        !o->delay_ms && !o->unique_key.ptr && !(o->flags & ~(uint32_t)LI_INVOKE_TRUSTED)) {
+        !o->delay_ms && !o->unique_key.ptr && !o->order_key.ptr && !(o->flags & ~(uint32_t)LI_INVOKE_TRUSTED)) {
         if (!atomic_load_explicit(&function->exists, memory_order_relaxed))
             return lii_not_there(function, "", err);
         if (lii_stop_refuses(function->engine, o->type))

@@ -187,6 +187,8 @@ void lii_overdue_end_locked(li_invocation *invocation);         /* for any invoc
 void lii_overdue_report(li_invocation *invocation);             /* logs the timeout, and tells the lanes */
 int lii_overdue_keep_lease(const li_invocation *invocation);    /* 0: the queue has failed, so call it again soon */
 void lii_overdue_judge(li_invocation *invocation);              /* the handler has returned late: its result stands, or is a timeout */
+int lii_overdue_needs_response(const li_invocation *invocation);     /* a pending one, at its timeout */
+void lii_overdue_await_response_locked(li_invocation *invocation);   /* unlocks the engine */
 li_status lii_overdue_check(li_engine *engine, li_error *err);  /* LI_E_IO while any invocation of the engine is overdue */
 
 /* ---- watch.c: time-outs of handlers that run on workers */

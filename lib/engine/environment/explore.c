@@ -307,7 +307,7 @@ static void keep_for_later(li_invocation *inv)
                                          .function = lii_slice(inv->function->name, LI_Z),
                                          .arn = lii_slice(li_invocation_get_invoked_arn(inv), LI_Z),
                                          .trace = lii_piece(inv->trace_in, inv->trace_in_len),
-                                         .tenant = lii_slice(inv->tenant, LI_Z),
+                                         .tenant = lii_slice(lii_invocation_tenant(inv), LI_Z),
                                          .payload = lii_piece(inv->payload, inv->payload_len) };
 
     lii_late_note(inv->engine, &delivery);

@@ -328,7 +328,7 @@ static int go_on(li_invocation *inv, int32_t verdict)
 static void record(li_invocation *inv)
 {
     if (lii_history_is_on(inv->engine))
-        lii_recording_begin(inv, lii_env_log_stream(inv->env), inv->env->tenant);
+        lii_recording_begin(inv, lii_env_log_stream(inv->env), lii_invocation_tenant(inv));
 }
 
 int lii_invocation_run(li_invocation *inv)
@@ -530,6 +530,8 @@ LII_COLD void lii_invocation_finish_late(li_invocation *inv, int keeps_environme
     if (!keeps_environment)
         lii_env_unlink_locked(env);
     lii_overrun_end_locked(inv);
+    if (inv->slot_holder)
+        engine->slot_users->returned_locked(inv);
     pthread_mutex_unlock(&engine->lock);
     if (keeps_environment) {
         env->last_used_ns = inv->end_ns;
@@ -570,6 +572,9 @@ static LII_COLD void settle_and_tell(li_invocation *inv)
 /* The answer came from elsewhere. Its declared duration may still have to pass. */
 static LII_COLD void complete_pending_locked(li_invocation *inv)
 {
+    if (inv->is_overdue)
+        lii_overdue_judge(inv);
+    lii_overdue_end_locked(inv);
     pthread_mutex_unlock(&inv->engine->lock);
     inv->end_ns = lii_now_ns(inv->engine) + inv->lead_ns;
     if (inv->simulated_ns > inv->end_ns - inv->start_ns && !go_simulated(inv))
@@ -674,6 +679,8 @@ static LII_COLD void deadline_run_locked(lii_timer *timer)
     case LII_INV_PENDING:
         if (inv->deferral == LII_DEFERRAL_WAITING)
             give_up_waiting_locked(inv);
+        else if (lii_overdue_needs_response(inv))
+            lii_overdue_await_response_locked(inv);
         else
             lii_timeout_pending_locked(inv);
         break;
@@ -747,7 +754,9 @@ const char *li_invocation_get_initialization_type(const li_invocation *inv)
 
 const char *li_invocation_get_tenant(const li_invocation *inv)
 {
+    const char *tenant = lii_invocation_tenant(inv);
+
     if (inv->engine->relay)
         return inv->engine->relay->tenant;
-    return inv->env->tenant[0] ? inv->env->tenant : NULL;
+    return tenant[0] ? tenant : NULL;
 }

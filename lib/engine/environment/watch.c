@@ -7,6 +7,7 @@
  * At the deadline, the timekeeper replaces the worker. The run is then overdue (overdue.c), or else abandoned (timeout.c). */
 #include "engine/base/timers.h"
 #include "engine/environment/environment.h"
+#include "engine/function/tenant.h"
 
 #include "base/cold.h"
 
@@ -71,6 +72,8 @@ static LII_COLD void come_back_locked(lii_thread *worker, const li_invocation *i
     lii_worker_away_locked(worker, LII_AWAY_STUCK, 0);
     worker->engine->locked.workers.n_stuck--;
     inv->function->locked.n_stuck--;
+    if (inv->slot_holder)
+        inv->slot_holder->n_stuck--;
 }
 
 /* The timekeeper has changed the state, which it does only under the lock. An overdue run ends like any other. */
@@ -144,6 +147,8 @@ static LII_COLD void replace_worker_locked(lii_thread *worker, const li_invocati
     lii_worker_away_locked(worker, LII_AWAY_STUCK, 1);
     engine->locked.workers.n_stuck++;
     inv->function->locked.n_stuck++;
+    if (inv->slot_holder)
+        inv->slot_holder->n_stuck++;
     lii_worker_replace_locked(engine);
     engine->slot_users->stuck_locked(worker);
     pthread_mutex_unlock(&engine->lock);

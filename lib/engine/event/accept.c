@@ -25,14 +25,38 @@ typedef struct acceptance {
     int64_t offset_ms;
     int is_replacing;        /* its event has LI_INVOKE_REPLACE */
     lii_replacement replacement;
+    lii_buf tenant_lanes;    /* pointers; the tenant of each is held */
+    int has_own_lanes;       /* an event has no tenant's lane */
+    uint32_t first_number;   /* of the lane of the first event that is put */
+    lii_ordered_job *ordered; /* claims of order keys */
 } acceptance;
 
+/* Lets the tenants be forgotten again. With wakes, their lanes look for the new events. */
+static LII_COLD void release_tenants(acceptance *a, int wakes)
+{
+    lii_tenant_lane *const *lanes = (lii_tenant_lane *const *)(void *)a->tenant_lanes.data;
+
+    pthread_mutex_lock(&a->engine->lock);
+    for (size_t i = 0; i < a->tenant_lanes.len / sizeof(lii_tenant_lane *); i++) {
+        if (wakes)
+            lii_lane_wake_locked(lanes[i]->lane, lanes[i]->number, a->due_ms);
+        lii_tenant_release_locked(lanes[i]->tenant);
+    }
+    pthread_mutex_unlock(&a->engine->lock);
+    lii_buf_fini(&a->tenant_lanes);
+}
+
 /* Counts n new events of a lane, and makes the lane look at its queue when they are due. */
-static void note_received(lii_lane *lane, size_t n, uint64_t due_ns)
+static void note_received(const acceptance *a, lii_lane *lane, size_t n, uint64_t due_ns)
 {
     li_engine *engine = lane->engine;
 
     atomic_fetch_add_explicit(&lane->function->received, n, memory_order_relaxed);
+    if (lii_lane_has_tenants(lane)) {
+        if (a->has_own_lanes)
+            lii_lane_wake(lane, lane->number, a->due_ms);
+        return;
+    }
     /* All changes of armed_ns are exchanges: either the lane's next look comes after ours and finds the events in the queue, or
      * we see that it is over. */
     if (atomic_fetch_add_explicit(&lane->armed_ns, 0, memory_order_acq_rel) <= due_ns)
@@ -60,7 +84,7 @@ static void count_accepted(acceptance *a)
     for (i = 0; i < a->n; i += n) {
         for (n = 1; i + n < a->n && a->lanes[i + n] == a->lanes[i]; n++)
             continue;
-        note_received(a->lanes[i], n, due > now ? due : now);
+        note_received(a, a->lanes[i], n, due > now ? due : now);
     }
 }
 
@@ -73,7 +97,7 @@ static LII_COLD void count_refused(acceptance *a, li_status status)
     for (i = 0; i < a->n; i++) {
         lii_outcome_forget(engine, &a->ids[i]);
         if (status == LI_E_UNKNOWN)
-            note_received(a->lanes[i], 0, a->now_ns);
+            note_received(a, a->lanes[i], 0, a->now_ns);
     }
     if (status != LI_E_FULL)
         return;
@@ -103,7 +127,7 @@ static LII_COLD int is_stored(acceptance *a)
     search s = { &a->ids[0], 0 };
 
     if (a->engine->queue_ops.each)
-        a->engine->queue_ops.each(a->engine->queue, a->lanes[0]->number, is_wanted, &s);
+        a->engine->queue_ops.each(a->engine->queue, a->first_number, is_wanted, &s);
     return s.found;
 }
 
@@ -115,6 +139,7 @@ static LII_COLD void end_replacement(acceptance *a, li_status status)
         return;
     }
     a->first_id = a->replacement.header.id;
+    lii_order_end(a->engine, &a->first_id); /* it has the options of the new send, and so no order key */
     lii_journal(a->engine, LI_STEP_DUPLICATE, &a->first_id, a->lanes[0]->name, 0, "unique-key");
     lii_outcome_forget(a->engine, &a->ids[0]);
     lii_keys_settle(a->engine, a->claims, 0);
@@ -136,14 +161,17 @@ static void put_done(void *user, li_status status)
     if (a->claims && (status == LI_OK || stored))
         a->n = lii_keys_known(a->engine, a->claims, a->ids, a->lanes, a->n, &a->first_id);
     lii_keys_settle(a->engine, a->claims, status == LI_OK || stored);
+    lii_order_settle(a->engine, a->ordered, stored ? LI_OK : status);
     if (status == LI_OK || stored)
         count_accepted(a);
     else
         count_refused(a, status);
     if (a->is_replacing && a->n == 0) { /* the event that was there has a new time */
-        lii_lane_arm_again(a->lanes[0], LI_OK, a->due_ms);
+        lii_lane_wake(a->lanes[0], a->first_number, a->due_ms);
         lii_offers_review(a->engine);
     }
+    if (a->tenant_lanes.data)
+        release_tenants(a, a->n > 0);
     if (a->n_queued)
         *a->n_queued = a->n;
     if (a->on_accepted) {
@@ -176,16 +204,18 @@ static LII_COLD void add_tail(lii_buf *tails, uint16_t what, li_slice text, uint
 enum { TRACE_MAX = 4096 };
 
 /* Appends the event's optional fields: sender, trace, tenant, delay, date and keys. The trace is stored so that all attempts share its root. */
-static LII_COLD li_status add_tails(lii_buf *tails, const li_invoke_options *o, li_slice sender, int has_date, li_event_header *header)
+static LII_COLD li_status add_tails(const li_engine *engine, lii_buf *tails, const li_invoke_options *o, li_slice tenant, int has_date,
+                                    li_event_header *header)
 {
+    const uint64_t place = 0; /* lii_order_claim writes it */
     li_slice trace = lii_measured(o->trace);
     uint64_t delay_ms = header->due_ms - header->accepted_ms;
 
     if (o->flags & LI_INVOKE_REPLACE)
         add_tail(tails, LI_TAIL_REPLACE, LII_S("1"), &header->tail_len);
-    add_tail(tails, LI_TAIL_SENDER, sender, &header->tail_len);
+    add_tail(tails, LI_TAIL_SENDER, lii_sender_of(engine, o), &header->tail_len);
     add_tail(tails, LI_TAIL_TRACE, trace.len > TRACE_MAX ? lii_piece(NULL, 0) : trace, &header->tail_len);
-    add_tail(tails, LI_TAIL_TENANT, lii_measured(o->tenant), &header->tail_len);
+    add_tail(tails, LI_TAIL_TENANT, tenant, &header->tail_len);
     if (delay_ms > 0)
         add_tail(tails, LI_TAIL_DELAY, lii_piece((const char *)&delay_ms, sizeof delay_ms), &header->tail_len);
     if (has_date)
@@ -194,6 +224,9 @@ static LII_COLD li_status add_tails(lii_buf *tails, const li_invoke_options *o, 
         add_tail(tails, LI_TAIL_ORIGIN, o->client_context, &header->tail_len);
     add_tail(tails, LI_TAIL_IDEMPOTENCY_KEY, lii_measured(o->idempotency_key), &header->tail_len);
     add_tail(tails, LI_TAIL_UNIQUE_KEY, lii_measured(o->unique_key), &header->tail_len);
+    add_tail(tails, LI_TAIL_ORDER_KEY, lii_measured(o->order_key), &header->tail_len);
+    if (o->order_key.ptr && lii_engine_keeps_order(engine))
+        add_tail(tails, LI_TAIL_ORDER_PLACE, lii_piece((const char *)&place, sizeof place), &header->tail_len);
     return tails->status;
 }
 
@@ -204,7 +237,9 @@ static int has_key(const li_invoke_options *o)
 
 static int has_tails(const li_invoke_options *o)
 {
-    return o->trace.ptr || has_key(o) || o->tenant.ptr || (o->not_before_ms | o->delay_ms) != 0;
+    int has_time = (o->not_before_ms | o->delay_ms) != 0;
+
+    return o->trace.ptr || has_key(o) || o->tenant.ptr || o->order_key.ptr || has_time;
 }
 
 #define MAX_DELAY_MS (UINT64_C(36525) * 24 * 60 * 60 * 1000)
@@ -234,7 +269,11 @@ typedef struct submission {
     li_slice last_qualifier;
     uint32_t last_flags;
     uint64_t last_active_ns;
+    lii_send_tenant tenant;      /* of this request */
+    const lii_tenant_lane *last_tenant_lane; /* may be NULL */
+    uint32_t number;             /* of this request's lane in the queue */
     int has_keys;
+    int has_order_keys;
 } submission;
 
 /* As most are: no qualifier, Active, and its lane is there. No lock. */
@@ -268,10 +307,9 @@ static LII_COLD li_status make_lane(submission *s, const lii_target_ref *target,
 }
 
 /* The lane of a request, and the flags and state of what its function runs now. */
-static li_status find_lane(submission *s, const li_event_request *given, li_slice qualifier, size_t i, li_error *err)
+static li_status find_lane(submission *s, li_slice name, li_slice qualifier, size_t i, li_error *err)
 {
     li_engine *engine = s->engine;
-    li_slice name = lii_measured(given->name);
     lii_target_ref target;
     li_status status;
 
@@ -289,6 +327,44 @@ static li_status find_lane(submission *s, const li_event_request *given, li_slic
     if (target.qualifier[0] == '\0' && find_fast_lane(s, target.function, i))
         return LI_OK;
     return make_lane(s, &target, i, err);
+}
+
+/* The lane of the request's tenant, who is held until the queue has answered. */
+static LII_COLD li_status find_tenant_lane(submission *s, lii_lane *lane, li_error *err)
+{
+    const lii_tenant_lane *last = s->last_tenant_lane;
+    li_engine *engine = s->engine;
+    lii_tenant_lane *found;
+    li_status status;
+
+    if (last && last->lane == lane && lii_slice_is(s->tenant.of_lane, last->tenant->id))
+        return LI_OK;
+    if (lii_buf_reserve(&s->a->tenant_lanes, sizeof(lii_tenant_lane *)) != LI_OK)
+        return lii_no_memory(err, "a tenant");
+    pthread_mutex_lock(&engine->lock);
+    status = lii_tenant_lane_get_locked(lane, s->tenant.of_lane, 1, &found, err);
+    pthread_mutex_unlock(&engine->lock);
+    if (status != LI_OK)
+        return status;
+    s->last_tenant_lane = found;
+    return lii_buf_add(&s->a->tenant_lanes, &found, sizeof(lii_tenant_lane *));
+}
+
+/* Sets s->number. */
+static li_status find_number(submission *s, lii_lane *lane, li_error *err)
+{
+    li_status status;
+
+    if (s->tenant.of_lane.ptr) {
+        status = find_tenant_lane(s, lane, err);
+        s->number = status == LI_OK ? s->last_tenant_lane->number : 0;
+        return status;
+    }
+    s->number = lane->number;
+    s->a->has_own_lanes = 1;
+    if (s->tenant.of_tail.ptr || (s->last_flags & LI_FUNCTION_PER_TENANT))
+        return lii_tenant_check(s->engine, s->last_flags, s->tenant.of_tail, err);
+    return LI_OK;
 }
 
 /* Options that many requests share are read once. */
@@ -310,6 +386,10 @@ static li_status read_options(submission *s, const li_invoke_options *given, li_
         s->has_keys = 1;
         status = lii_key_check(s->engine, s->o, err);
     }
+    if (status == LI_OK && s->o->order_key.ptr) {
+        s->has_order_keys = 1;
+        status = lii_order_check(s->engine, s->o, err);
+    }
     if (status == LI_OK && s->o->delay_ms > 0)
         status = check_delay(s->o, err);
     if (status == LI_OK && s->o->tenant.ptr)
@@ -328,6 +408,7 @@ static int is_repeated(const submission *s, const li_event_request *given)
 /* Whose event it is, and what is asked for. */
 static li_status read_request(submission *s, const li_event_request *given, size_t i, li_error *err)
 {
+    li_slice name = lii_measured(given->name);
     li_status status;
 
     if (is_repeated(s, given)) {
@@ -336,9 +417,11 @@ static li_status read_request(submission *s, const li_event_request *given, size
     }
     status = read_options(s, given->options, err);
     if (status == LI_OK)
-        status = find_lane(s, given, lii_measured(s->o->qualifier), i, err);
-    if (status == LI_OK && (s->o->tenant.ptr || (s->last_flags & LI_FUNCTION_PER_TENANT)))
-        status = lii_tenant_check(s->last_flags, s->o->tenant, err);
+        status = lii_tenant_choose(s->engine, s->o, &name, &s->tenant, err);
+    if (status == LI_OK)
+        status = find_lane(s, name, lii_measured(s->o->qualifier), i, err);
+    if (status == LI_OK)
+        status = find_number(s, s->a->lanes[i], err);
     if (status == LI_OK && (s->o->flags & LI_INVOKE_REPLACE))
         status = lii_replace_check(s->engine, s->o, s->a->n, s->last_flags, err);
     s->last_given = given->name;
@@ -398,7 +481,7 @@ static li_status check_request(submission *s, const li_event_request *given, siz
     }
     if (status != LI_OK)
         return status;
-    event->header.lane = s->a->lanes[i]->number;
+    event->header.lane = s->number;
     event->header.accepted_ms = s->now_ms;
     event->header.due_ms = s->o->not_before_ms ? due_by_date(s) : s->now_ms + s->o->delay_ms;
     has_date = s->o->not_before_ms && event->header.due_ms > s->now_ms && !engine->is_virtual;
@@ -408,7 +491,7 @@ static li_status check_request(submission *s, const li_event_request *given, siz
     event->payload = payload;
     if (i == 0 || event->header.due_ms < s->a->due_ms)
         s->a->due_ms = event->header.due_ms;
-    if (has_tails(s->o) && add_tails(&s->tails, s->o, lii_sender_of(engine, s->o), has_date, &event->header) != LI_OK)
+    if (has_tails(s->o) && add_tails(engine, &s->tails, s->o, s->tenant.of_tail, has_date, &event->header) != LI_OK)
         return lii_no_memory(err, "an event");
     return LI_OK;
 }
@@ -470,6 +553,15 @@ static LII_COLD li_status claim_keys(submission *s, li_id *ids, li_error *err)
     }
     a->n = n;
     return LI_OK;
+}
+
+static LII_COLD li_status claim_order_keys(submission *s, li_error *err)
+{
+    li_status status = LI_OK;
+
+    for (size_t i = 0; i < s->a->n && status == LI_OK; i++)
+        status = lii_order_claim(s->engine, &s->events[i], &s->a->ordered, err);
+    return status;
 }
 
 static void queue_responded(void *user, li_status status)
@@ -547,8 +639,11 @@ static li_status put(submission *s, li_id *ids, li_error *err)
     a->first_id = a->ids[0];
     if (s->has_keys)
         status = claim_keys(s, ids, err);
+    if (status == LI_OK && s->has_order_keys && lii_engine_keeps_order(engine))
+        status = claim_order_keys(s, err);
     if (status == LI_OK && a->n > 0) {
-        lii_outcome_accepted(engine, a->ids, a->lanes, a->n, s->now_ms);
+        a->first_number = s->events[0].header.lane;
+        lii_outcome_accepted(engine, s->events, a->lanes, a->n);
         if (lii_fault_armed(engine, LII_FAULTS_ACCEPT))
             status = lii_fault_accepts(a->lanes, a->n, err);
         if (status == LI_OK)
@@ -558,10 +653,12 @@ static li_status put(submission *s, li_id *ids, li_error *err)
     } else if (status == LI_OK) {
         put_done(a, LI_OK);      /* all of them were there already */
     }
-    if (status != LI_OK)
+    if (status != LI_OK) {
         lii_keys_settle(engine, a->claims, 0);
-    else if (!is_borrowed)
+        lii_order_settle(engine, a->ordered, status);
+    } else if (!is_borrowed) {
         s->a = NULL;             /* put_done's */
+    }
     return status;
 }
 
@@ -587,16 +684,22 @@ static li_status open_batch(submission *s, size_t n, uint64_t now_ns, room *few,
     s->last_options = NULL;
     s->is_repeatable = 0;
     s->has_keys = 0;
+    s->has_order_keys = 0;
+    s->last_tenant_lane = NULL;
     s->events = n <= FEW ? few->events : lii_alloc(&engine->allocator, n * sizeof *s->events);
     if (!is_borrowed)
         a = lii_alloc(&engine->allocator, sizeof *a + n * (sizeof(li_id) + sizeof(lii_lane *)));
     s->a = a;
+    if (a)
+        lii_buf_init(&a->tenant_lanes, &engine->allocator);
     if (!a || !s->events)
         return lii_error(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, "out of memory for %zu events", n);
     a->engine = engine;
     a->now_ns = now_ns;
     a->n = n;
     a->claims = NULL;
+    a->ordered = NULL;
+    a->has_own_lanes = 0;
     a->has_dates = 0;
     a->is_replacing = 0;
     a->replacement.lane = NULL;
@@ -608,6 +711,8 @@ static li_status open_batch(submission *s, size_t n, uint64_t now_ns, room *few,
 
 static void close_batch(submission *s, const room *few)
 {
+    if (s->a && s->a->tenant_lanes.data)
+        release_tenants(s->a, 0);
     lii_buf_fini(&s->tails);
     if (s->events != few->events)
         lii_free(&s->engine->allocator, s->events);

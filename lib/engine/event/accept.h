@@ -30,7 +30,9 @@ li_status lii_key_restore(void *engine, uint32_t lane, const char *key, size_t k
                           uint64_t accepted_ms); /* li_queue_host.key */
 li_status lii_unique_key_restore(void *engine, uint32_t lane, const char *key, size_t key_len, const li_id *id); /* li_queue_host.unique_key */
 void lii_unique_key_release(li_engine *engine, const li_id *id);    /* that event has ended */
-int lii_unique_key_find(const lii_lane *lane, li_slice key, li_id *id); /* 0: no event has it. The queue must not be shared */
+/* Returns 0 if no event of the lane has the key. The queue must not be shared. */
+int lii_unique_key_find(li_engine *engine, uint32_t lane, li_slice key, li_id *id);
+void lii_keys_forget_old_locked(li_engine *engine, uint64_t now_ms);
 void lii_keys_free(li_engine *engine);
 /* Events can share a unique key (replace.c, follow.c). Each is then the successor of the one before. */
 int lii_key_is_replaced(li_engine *engine, const li_event_header *header); /* it has an accepted successor that is no follower */
@@ -63,6 +65,6 @@ li_status lii_replace_check(const li_engine *engine, const li_invoke_options *op
 li_status lii_replacement_begin(lii_lane *lane, li_queue_event *event, lii_replacement *replacement);
 void lii_replacement_undo(lii_replacement *replacement);            /* the queue's replace has failed */
 int lii_awaits_predecessor(lii_lane *lane, const li_lease *lease);  /* 1: the event was put back */
-void lii_successor_release(lii_lane *lane, const li_id *successor); /* its predecessor has ended */
+void lii_successor_release(const lii_lane_ref *in, const li_id *successor); /* its predecessor has ended */
 
 #endif

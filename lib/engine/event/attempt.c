@@ -48,13 +48,9 @@ static LII_COLD void put_back(lii_lane *lane, uint64_t token, const li_event_hea
 /* Returns an event to the queue until due_ms, and wakes its lane then. */
 LII_COLD void lii_attempt_later(lii_lane *lane, uint64_t token, li_event_header *header, uint64_t due_ms)
 {
-    li_engine *engine = lane->engine;
-
     header->due_ms = due_ms;
     put_back(lane, token, header);
-    pthread_mutex_lock(&engine->lock);
-    lii_lane_arm_locked(lane, lii_engine_ns_of_ms(engine, due_ms));
-    pthread_mutex_unlock(&engine->lock);
+    lii_lane_wake(lane, header->lane, due_ms);
 }
 
 static LII_COLD void describe_attempt(li_invocation *inv, lii_ending *ending)
@@ -202,6 +198,8 @@ LII_COLD void lii_attempt_done(li_invocation *inv)
 
     if (inv->engine->sharing.ops)
         lii_shared_limits_end_attempt(inv);
+    if (inv->slot_holder)
+        lii_tenant_end_attempt(inv, inv->answer.duration_ns);
     lii_lane_ran(inv->lane, inv->answer.duration_ns);
     if (inv->header.function_failures == LII_TURNS && inv->engine->turns)
         turn_done(inv, end_ms);
@@ -337,6 +335,8 @@ static LII_COLD int throttle(lii_lane *lane, const li_lease *lease, const lii_re
         wait_ms = 0;
     lane->blocked_until_ns = lii_now_ns(engine) + wait_ms * LI_MS_NS;
     lii_lane_arm_locked(lane, lane->blocked_until_ns);
+    if (lii_lane_has_tenants(lane))
+        lii_lane_wake_locked(lane, header.lane, header.due_ms);
     lii_lane_block_locked(lane);
     pthread_mutex_unlock(&engine->lock);
     return 1;
@@ -401,11 +401,12 @@ static LII_COLD int attempt_refused(lii_lane *lane, const li_lease *lease, li_st
 
 typedef enum attempt_result { STARTED, NOT_STARTED, NO_SLOT } attempt_result;
 
-/* Runs the handler in this environment. If it has started, done is called at its end. */
-static LII_COLD attempt_result attempt_start(lii_lane *lane, const li_lease *lease, lii_env *env, uint64_t now_ms, li_slice trace,
+/* Runs the handler in this environment, and in the tenant's slot. If it has started, done is called at its end. */
+static LII_COLD attempt_result attempt_start(lii_lane *lane, const li_lease *lease, lii_env *env, lii_tenant *tenant, uint64_t now_ms,
                                              void (*done)(li_invocation *inv))
 {
     li_engine *engine = lane->engine;
+    li_slice trace = lii_tail_seek(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
     li_invocation *inv = env->invocation;
 
     lii_invocation_prepare(inv, lease->payload, lease->header->payload_len);
@@ -415,10 +416,12 @@ static LII_COLD attempt_result attempt_start(lii_lane *lane, const li_lease *lea
     if (lend_input(inv, lease, trace) != LI_OK) {
         lii_invocation_move(inv, LII_INV_IDLE);
         lii_env_release(env);
+        lii_tenant_leave(tenant);
         attempt_system_error(lane, lease);
         return NOT_STARTED;
     }
     lii_attempt_begin(inv, lane, lease);
+    lii_tenant_begin_attempt(inv, tenant);
     inv->on_settled = done;
     if (atomic_load_explicit(&lane->throttles, memory_order_relaxed) > 0)
         atomic_store_explicit(&lane->throttles, 0, memory_order_relaxed);
@@ -460,14 +463,33 @@ static LII_COLD int is_delayed(lii_lane *lane, const li_lease *lease, uint64_t n
     return 1;
 }
 
+/* The tenant whose execution environments the event needs. The tenants of other functions share theirs. */
+static LII_COLD li_slice isolated_tenant(lii_lane *lane, const li_lease *lease, char id[LI_TENANT_MAX + 1])
+{
+    const lii_code *code;
+    int is_isolated;
+
+    if (lease->header->lane == lane->number)
+        return lii_tail_seek(lease->tail, lease->header->tail_len, LI_TAIL_TENANT);
+    pthread_mutex_lock(&lane->engine->lock);
+    code = lii_code_invoked_locked(lane->function, lane->qualifier);
+    is_isolated = code && (code->flags & LI_FUNCTION_PER_TENANT);
+    pthread_mutex_unlock(&lane->engine->lock);
+    if (!is_isolated)
+        return lii_piece(NULL, 0);
+    lii_tenant_of_number(lane->engine, lease->header->lane, id);
+    return lii_slice(id, LI_Z);
+}
+
 /* Starts an event, ends it or gives it back. After NO_SLOT, its lane waits. batch is NULL for a suspect. */
 static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, lii_batch *batch, lii_counted_start *counted,
                    void (*done)(li_invocation *inv))
 {
     char version[24];
     li_slice trace = lii_tail_seek(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
-    li_slice tenant = lii_tail_seek(lease->tail, lease->header->tail_len, LI_TAIL_TENANT);
+    char id[LI_TENANT_MAX + 1];
     uint64_t now_ms = lii_engine_steady_ms(lane->engine);
+    lii_tenant *tenant;
     lii_env *env = NULL;
     int32_t detail = LI_DETAIL_NONE;
     li_status status;
@@ -476,25 +498,26 @@ static LII_COLD attempt_result attempt(lii_lane *lane, const li_lease *lease, li
         lii_lane_note_progress(lane);
         return NOT_STARTED;
     }
-    if (lease->header->tail_len > 0 && lii_awaits_predecessor(lane, lease))
+    if (lease->header->tail_len > 0 && (lii_order_awaits_turn(lane, lease) || lii_awaits_predecessor(lane, lease)))
         return NOT_STARTED;
     if (lii_fault_armed(lane->engine, LII_FAULTS_EXPLORE) && is_delayed(lane, lease, now_ms))
         return NOT_STARTED;
-    status = lii_env_acquire_named(lane->function, qualifier_of(lane, lease, version), tenant, LII_FOR_EVENT, &env, &detail);
+    status = lii_env_acquire_named(lane->function, qualifier_of(lane, lease, version), isolated_tenant(lane, lease, id), LII_FOR_EVENT,
+                                   &env, &detail);
     if (status == LI_E_NOT_FOUND && lii_lease_stored_state(lease) == LII_LEASE_EXECUTION) {
         attempt_gone(lane, lease);
         return NOT_STARTED;
     }
     if (status != LI_OK)
         return attempt_refused(lane, lease, status, detail) ? NOT_STARTED : NO_SLOT;
-    if (!lii_rate_admit(lane, counted)) {
+    if (!lii_job_admit(lane, lease, counted, &tenant)) {
         lii_env_release(env);
         lii_lease_give_back(lane, lease);
         return NO_SLOT;
     }
     if (batch)
         lii_claim_release(batch);
-    return attempt_start(lane, lease, env, now_ms, trace, done);
+    return attempt_start(lane, lease, env, tenant, now_ms, done);
 }
 
 LII_COLD int lii_attempt_suspect(lii_lane *lane, const li_lease *lease, lii_counted_start *counted)
@@ -513,13 +536,13 @@ LII_COLD void lii_lane_throttled(lii_lane *lane)
     lii_retry_rules rules;
     li_lease lease;
     li_status taken;
-    size_t n = 0;
+    lii_batch batch = { .lane = lane };
 
     lii_retry_rules_of(lane, &rules);
-    while ((taken = lii_queue_take(engine, lane->number, now_ms, UINT64_MAX, 1, &lease, &n)) == LI_OK && n == 1)
+    while ((taken = lii_lane_take(&batch, now_ms, UINT64_MAX, 1, &lease)) == LI_OK && batch.n == 1)
         if (!lii_lease_end_if_over(lane, &lease) && throttle(lane, &lease, &rules, 0))
             return;
-    lii_lane_arm_again(lane, taken, lii_call_next_due(engine, lane->number));
+    lii_lane_arm_again(lane, taken, lii_lane_next_due(lane));
 }
 
 LII_COLD void lii_batch_give_back(lii_batch *batch)

@@ -70,6 +70,7 @@ static inline void lii_attempt_begin(li_invocation *inv, lii_lane *lane, const l
     inv->lease_tail = lease->tail;
     inv->is_turn = inv->header.function_failures == LII_TURNS;
     inv->has_unique_key = inv->header.tail_len > 0 && lii_tail_seek(lease->tail, inv->header.tail_len, LI_TAIL_UNIQUE_KEY).len > 0;
+    inv->has_order_key = inv->header.tail_len > 0 && lii_tail_seek(lease->tail, inv->header.tail_len, LI_TAIL_ORDER_KEY).len > 0;
     inv->delay_ms = lease->header->tail_len > 0 ? lii_event_delay(lane->engine, lease) : 0;
     atomic_store_explicit(&inv->retry_after_ms, LII_RETRY_BY_POLICY, memory_order_relaxed);
     inv->on_settled = lii_attempt_done;

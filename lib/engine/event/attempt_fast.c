@@ -20,6 +20,7 @@ typedef struct lii_fast {
     int keeps_outcomes;
     uint64_t tokens[LII_BATCH];  /* of those that succeeded, still leased */
     li_id ids[LII_BATCH];
+    uint32_t numbers[LII_BATCH]; /* of their lanes in the queue */
     int is_watched;              /* on a worker: the timekeeper minds the deadline */
     int is_first;                /* no event of this batch was watched yet */
 } fast;
@@ -104,11 +105,12 @@ static LII_COLD void removed_later(const lii_lease_end *end, li_status status)
 
 static LII_COLD void remove_later(const fast *f, li_status status)
 {
-    lii_lease_end end = { .lane = f->lane, .header.lane = f->lane->number, .is_removal = 1, .done = removed_later };
+    lii_lease_end end = { .lane = f->lane, .is_removal = 1, .done = removed_later };
 
     for (size_t i = 0; i < f->n_done; i++) {
         end.token = f->tokens[i];
         end.header.id = f->ids[i];
+        end.header.lane = f->numbers[i];
         lii_unsettled_add(f->engine, &end, status);
     }
 }
@@ -140,9 +142,12 @@ static void succeed(fast *f, li_invocation *inv, uint64_t took_ns)
     lii_invocation_move(inv, LII_INV_SETTLED);
     lii_env_count(inv->env, took_ns, 0);
     lii_lane_ran(lane, took_ns);
+    if (inv->slot_holder)
+        lii_tenant_end_attempt(inv, took_ns);
     if (f->n_done == 0)
         f->first_done_ns = f->now_ns;
     f->ids[f->n_done] = inv->id;
+    f->numbers[f->n_done] = inv->header.lane;
     f->tokens[f->n_done++] = inv->lease_token;
     if (f->keeps_outcomes) {
         lii_outcome_attempt_end(engine, &inv->header, f->now_ms, 200, LI_FUNCTION_ERROR_NONE, LI_EVENT_RUNNING);
@@ -191,7 +196,7 @@ static int has_plain_tail(const lii_lane *lane, const li_lease *lease)
 
     if (lii_tail_seek(lease->tail, len, LI_TAIL_TENANT).len > 0 || lii_tail_seek(lease->tail, len, LI_TAIL_DELAY).len > 0)
         return 0;
-    if (lii_tail_seek(lease->tail, len, LI_TAIL_UNIQUE_KEY).len > 0)
+    if (lii_tail_seek(lease->tail, len, LI_TAIL_UNIQUE_KEY).len > 0 || lii_tail_seek(lease->tail, len, LI_TAIL_ORDER_KEY).len > 0)
         return 0;
     return !lii_recursion_stops(lane->function, lii_tail_seek(lease->tail, len, LI_TAIL_TRACE));
 }
@@ -206,9 +211,21 @@ static int may_run_again(const li_invocation *inv)
     return inv->response && lii_answer_names_failed_records(inv);
 }
 
+/* Returns 0 if the tenant's limits refuse the job. A rate may have had to wait for the store. */
+static int admit_tenant(fast *f, const li_lease *lease, lii_tenant **tenant)
+{
+    lii_counted_start none = { 0, 0 };
+
+    if (!lii_job_admit(f->lane, lease, &none, tenant))
+        return 0;
+    read_clock(f);
+    return 1;
+}
+
 /* 0: this one needs the general way from its start. */
 static int run_one(fast *f, const li_lease *lease)
 {
+    lii_tenant *tenant = NULL;
     lii_env *env;
     li_invocation *inv;
     uint64_t took_ns;
@@ -220,9 +237,11 @@ static int run_one(fast *f, const li_lease *lease)
     if (f->n_done > 0 && f->now_ns - f->first_done_ns > LI_MS_NS)
         settle_done(f);          /* whoever waits for it has waited long enough */
     env = environment(f);
-    if (!env)
+    if (!env || (lii_lane_has_tenants(f->lane) && !admit_tenant(f, lease, &tenant)))
         return 0;
     inv = begin(f, env, lease);
+    if (tenant || inv->has_job_tenant)
+        lii_tenant_begin_attempt(inv, tenant);
     inv->start_ns = f->now_ns;
     inv->deadline_ns = f->now_ns + inv->code->timeout_ns;
     if (f->is_watched) {

@@ -27,12 +27,17 @@ int lii_claim_invite_locked(lii_lane *lane, uint64_t now_ns)
     return 1;
 }
 
+/* A take serves one tenant, who may have fewer jobs than were claimed. */
+static int is_batch_full(const lii_batch *batch)
+{
+    return lii_lane_has_tenants(batch->lane) ? batch->n > 0 : batch->n == batch->n_claimed;
+}
+
 void lii_claim_taken(lii_batch *batch)
 {
     lii_lane *lane = batch->lane;
     li_engine *engine = lane->engine;
-    int is_full = batch->n == batch->n_claimed;
-    int has_backlog = is_full && lii_call_next_due(engine, lane->number) <= lii_engine_steady_ms(engine);
+    int has_backlog = is_batch_full(batch) && lii_lane_next_due(lane) <= lii_engine_steady_ms(engine);
     uint32_t n_workers = lii_engine_workers(engine);
     int may_start;
 
@@ -60,7 +65,7 @@ void lii_claim_release(lii_batch *batch)
         return;
     pthread_mutex_lock(&engine->lock);
     function->locked.n_claimed -= batch->n_claimed;
-    if (batch->n < batch->n_claimed)
+    if (!is_batch_full(batch))
         batch->lane->claims.n_invitations /= 2;
     batch->n_claimed = 0;
     batch->lane->claims.n_threads--;

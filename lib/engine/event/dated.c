@@ -7,18 +7,18 @@
 
 static int32_t add_candidate(void *ids, const li_event_header *header, int32_t is_leased)
 {
-    if (is_leased || !lii_is_untried(header) || header->due_ms == header->accepted_ms)
+    if (is_leased || !lii_is_untried(header) || lii_own_due_ms(header->due_ms) == header->accepted_ms)
         return 0;
     return lii_buf_add(ids, &header->id, sizeof header->id) != LI_OK;
 }
 
 /* An event whose date has passed stays due just after its acceptance, so that add_candidate finds it at a step back. */
-static li_status move_one(lii_lane *lane, const li_id *id, int64_t offset_ms)
+static li_status move_one(const lii_lane_ref *in, const li_id *id, int64_t offset_ms)
 {
     li_event_header header;
     uint64_t date_ms, due_ms;
     li_lease lease;
-    li_status status = lii_queue_take_id(lane, id, &lease);
+    li_status status = lii_queue_take_id(in, id, &lease);
 
     if (status == LI_E_NOT_FOUND || status == LI_E_STATE)
         return LI_OK; /* it has started meanwhile */
@@ -26,17 +26,18 @@ static li_status move_one(lii_lane *lane, const li_id *id, int64_t offset_ms)
         return status;
     header = *lease.header;
     date_ms = lii_tail_date(lease.tail, header.tail_len);
-    due_ms = lii_due_by_date(&header, date_ms, offset_ms);
+    due_ms = lii_own_due_ms(lii_due_by_date(&header, date_ms, offset_ms));
     if (date_ms != 0 && due_ms == header.accepted_ms)
         due_ms++;
-    lii_attempt_later(lane, lease.token, &header, due_ms);
+    lii_set_own_due(&header, due_ms);
+    lii_attempt_later(in->lane, lease.token, &header, header.due_ms);
     return LI_OK;
 }
 
 /* For a queue that cannot do it by itself. A listing has no tails, so each delayed event is leased to look for a date. */
-static li_status move_each(lii_lane *lane, int64_t offset_ms)
+static li_status move_each(const lii_lane_ref *in, int64_t offset_ms)
 {
-    li_engine *engine = lane->engine;
+    li_engine *engine = in->lane->engine;
     li_status status;
     lii_buf ids;
     size_t at;
@@ -44,13 +45,13 @@ static li_status move_each(lii_lane *lane, int64_t offset_ms)
     if (!engine->queue_ops.each || !engine->queue_ops.take_id)
         return LI_OK;
     lii_buf_init(&ids, &engine->allocator);
-    engine->queue_ops.each(engine->queue, lane->number, add_candidate, &ids);
+    engine->queue_ops.each(engine->queue, in->number, add_candidate, &ids);
     status = ids.status;
     for (at = 0; status == LI_OK && at < ids.len; at += sizeof(li_id)) {
         li_id id;
 
         memcpy(&id, ids.data + at, sizeof id);
-        status = move_one(lane, &id, offset_ms);
+        status = move_one(in, &id, offset_ms);
     }
     lii_buf_fini(&ids);
     return status;
@@ -61,21 +62,17 @@ static li_status move_all(li_engine *engine)
     const lii_dates *dates = &engine->sharing.dates;
     int64_t offset_ms = lii_engine_offset_ms(engine);
     li_status status = dates->follow ? dates->follow(dates->self, offset_ms) : LI_OK;
-    size_t i;
+    lii_lane_ref in;
 
-    pthread_mutex_lock(&engine->lock);
-    for (i = 0; i < engine->locked.lanes.n; i++) {
-        lii_lane *lane = engine->locked.lanes.by_number[i];
-
-        if (lane && !dates->follow && status == LI_OK) {
-            pthread_mutex_unlock(&engine->lock);
-            status = move_each(lane, offset_ms);
-            pthread_mutex_lock(&engine->lock);
-        }
-        if (lane && status == LI_OK)
-            lii_lane_arm_locked(lane, lii_now_ns(engine));
+    for (uint32_t number = 0; status == LI_OK && number < lii_lane_numbers(engine); number++) {
+        if (!lii_lane_ref_open(engine, number, &in))
+            continue;
+        if (!dates->follow)
+            status = move_each(&in, offset_ms);
+        if (status == LI_OK)
+            lii_lane_wake(in.lane, number, lii_engine_steady_ms(engine));
+        lii_lane_ref_close(&in);
     }
-    pthread_mutex_unlock(&engine->lock);
     lii_queue_changed(engine);
     return status;
 }

@@ -95,22 +95,13 @@ void li_private_engine_mark_deploying(li_engine *engine, int32_t is_deploying)
     pthread_mutex_unlock(&engine->lock);
 }
 
-static void count_locked(lii_lane *lane)
-{
-    li_engine *engine = lane->engine;
-    li_queue_stats stats = { sizeof stats, 0, 0, 0, 0 };
-
-    engine->queue_ops.stats(engine->queue, lane->number, &stats);
-    lane->deleted.n_queued = stats.pending;
-}
-
 /* The deletion ends a pause, and the events that workers then take would not be counted. */
 LII_COLD void lii_deleted_count_locked(li_function *function)
 {
     for (lii_lane *lane = function->locked.lanes; lane; lane = lane->next) {
         lane->deleted.n_queued = 0;
         if (!is_deleted_locked(lane)) /* the events of an alias that went before have been reported */
-            count_locked(lane);
+            lane->deleted.n_queued = lii_lane_counts_locked(lane).pending;
     }
 }
 
@@ -132,7 +123,7 @@ static void announce(lii_lane *lane, int is_counted)
     if (lane->tombstone.is_undeployed)
         fate = "will wait until a template has it again, at most until the maximum event age";
     if (!is_counted)
-        count_locked(lane);
+        lane->deleted.n_queued = lii_lane_counts_locked(lane).pending;
     n = lane->deleted.n_queued;
     pthread_mutex_unlock(&engine->lock);
     if (n > 0 && !has_executions)

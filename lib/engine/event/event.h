@@ -16,7 +16,7 @@
  *
  * stranded.c ends the events that wait in vain for a deployment.
  * A job queue adds priority.c, rate_limit.c, rate_starts.c, shared_limits.c, replace.c,
- * follow.c and cancel.c, and inspect.c shows its jobs.
+ * follow.c and cancel.c, and inspect.c shows its jobs. tenant.h describes its tenants, and order.h its order keys.
  *
  * Lanes are guarded by engine.lock, except what is atomic. While an event is leased its worker alone acts for it. Outcomes have a
  * lock of their own. */
@@ -28,6 +28,8 @@
 #include "engine/event/destination.h"
 #include "engine/event/lane.h"
 #include "engine/event/lease.h"
+#include "engine/event/order.h"
 #include "engine/event/outcome.h"
+#include "engine/event/tenant.h"
 
 #endif

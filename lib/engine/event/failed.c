@@ -15,6 +15,12 @@
 
 enum { REMOVALS = 64 }; /* events that one write removes */
 
+/* Any row is that of the tenant {NULL, 0}. */
+static int is_of_tenant(const lii_failed_row *row, li_slice tenant)
+{
+    return !tenant.ptr || lii_slice_is(tenant, row->tenant);
+}
+
 /* ---- the list */
 
 typedef struct entry {
@@ -27,6 +33,7 @@ typedef struct entry {
 
 typedef struct listing {
     li_slice function; /* {NULL, 0}: all */
+    li_slice tenant;
     lii_buf entries;
 } listing;
 
@@ -37,7 +44,7 @@ static int32_t add_entry(void *user, li_slice key, li_slice value)
     entry e;
 
     lii_failed_row_read(value, &row);
-    if (l->function.ptr && !lii_slice_is(l->function, row.function))
+    if ((l->function.ptr && !lii_slice_is(l->function, row.function)) || !is_of_tenant(&row, l->tenant))
         return 0;
     e.failed_ms = row.failed_ms;
     e.accepted_ms = row.accepted_ms;
@@ -59,13 +66,14 @@ static int newest_first(const void *one, const void *other)
     return strcmp(a->key, b->key);
 }
 
-/* The failed events of a function, or of all, newest first. The caller frees *entries, also after an error. */
-static li_status read_list(li_engine *engine, li_slice function, entry **entries, size_t *n)
+/* The failed events of a function or its tenant, or of all, newest first. The caller frees *entries, also after an error. */
+static li_status read_list(li_engine *engine, li_slice function, li_slice tenant, entry **entries, size_t *n)
 {
     listing l;
     li_status status;
 
     l.function = function;
+    l.tenant = tenant;
     lii_buf_init(&l.entries, &engine->allocator);
     status = lii_call_each(engine, LII_S(LII_FAILED_TABLE), add_entry, &l);
     if (status == LI_OK)
@@ -82,6 +90,7 @@ static li_status read_list(li_engine *engine, li_slice function, entry **entries
 typedef struct counter {
     void (*each)(void *user, li_slice function, uint64_t n);
     void *user;
+    li_slice tenant;
 } counter;
 
 static int32_t count_row(void *user, li_slice key, li_slice value)
@@ -91,15 +100,17 @@ static int32_t count_row(void *user, li_slice key, li_slice value)
 
     (void)key;
     lii_failed_row_read(value, &row);
-    c->each(c->user, lii_slice(row.function, LI_Z), 1);
+    if (is_of_tenant(&row, c->tenant))
+        c->each(c->user, lii_slice(row.function, LI_Z), 1);
     return 0;
 }
 
-li_status lii_failed_count(li_engine *engine, void (*each)(void *user, li_slice function, uint64_t n), void *user)
+li_status lii_failed_count(li_engine *engine, li_slice tenant, void (*each)(void *user, li_slice function, uint64_t n),
+                           void *user)
 {
-    counter c = { each, user };
+    counter c = { each, user, tenant };
 
-    if (engine->store_ops.count_failed)
+    if (engine->store_ops.count_failed && !tenant.ptr)
         return engine->store_ops.count_failed(engine->store, each, user);
     return lii_call_each(engine, LII_S(LII_FAILED_TABLE), count_row, &c);
 }
@@ -115,7 +126,7 @@ static int descending(const void *one, const void *other)
 }
 
 typedef struct page {
-    const char *function;
+    const lii_jobs_name *name;
     const lii_failed_position *before;
     lii_buf *positions;
 } page;
@@ -129,21 +140,23 @@ static int32_t add_position(void *user, li_slice key, li_slice value)
     lii_failed_row_read(value, &row);
     position.failed_ms = row.failed_ms;
     snprintf(position.key, sizeof position.key, "%.*s", LII_TEXT(key));
-    if (strcmp(row.function, p->function) != 0 || descending(p->before, &position) >= 0)
+    if (strcmp(row.function, p->name->function) != 0 || !is_of_tenant(&row, p->name->tenant))
+        return 0;
+    if (descending(p->before, &position) >= 0)
         return 0;
     return lii_buf_add(p->positions, &position, sizeof position) != LI_OK;
 }
 
-li_status lii_failed_page(li_engine *engine, const char *function, const lii_failed_position *before, size_t max,
+li_status lii_failed_page(li_engine *engine, const lii_jobs_name *name, const lii_failed_position *before, size_t max,
                           lii_buf *positions)
 {
     const li_store_ops *ops = &engine->store_ops;
-    page p = { function, before, positions };
+    page p = { name, before, positions };
     li_status status;
     size_t n;
 
-    if (ops->list_failed)
-        status = ops->list_failed(engine->store, lii_slice(function, LI_Z), before->failed_ms,
+    if (ops->list_failed && !name->tenant.ptr)
+        status = ops->list_failed(engine->store, lii_slice(name->function, LI_Z), before->failed_ms,
                                   lii_slice(before->key, LI_Z), max, add_position, &p);
     else
         status = lii_call_each(engine, LII_S(LII_FAILED_TABLE), add_position, &p);
@@ -207,7 +220,7 @@ static void enforce_limits(li_engine *engine)
     size_t n_kept = 0;
     entry *entries;
     size_t n;
-    li_status status = read_list(engine, lii_piece(NULL, 0), &entries, &n);
+    li_status status = read_list(engine, lii_piece(NULL, 0), lii_piece(NULL, 0), &entries, &n);
 
     n = omit_restored(entries, n);
     for (; n_kept < n && (int64_t)n_kept < LII_CONFIG(engine, failed_events); n_kept++) {
@@ -299,6 +312,7 @@ static li_status write_row(const lii_ending *e, lii_buf *out)
 
     snprintf(row.function, sizeof row.function, "%s", e->lane->function->name);
     snprintf(row.qualifier, sizeof row.qualifier, "%s", e->lane->qualifier);
+    lii_tenant_of_number(e->lane->engine, e->header.lane, row.tenant);
     if (e->has_response && e->response_len > 0)
         lii_failed_row_set_type(&row, lii_piece(e->response, e->response_len));
     describe_error(e, row.error_message, sizeof row.error_message);
@@ -312,8 +326,10 @@ static li_status write_row(const lii_ending *e, lii_buf *out)
 li_status lii_failed_encode(const lii_ending *e, lii_failed_rows *rows)
 {
     const li_allocator *allocator = &e->lane->engine->allocator;
-    li_slice unique_key = lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY);
-    li_slice payload = lii_piece(e->payload, e->payload_len);
+    const lii_failed_input input = { .payload = lii_piece(e->payload, e->payload_len),
+                                     .tenant = lii_slice(e->tenant, LI_Z),
+                                     .unique_key = lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY),
+                                     .order_key = lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_ORDER_KEY) };
     li_status status;
 
     rows->id = e->header.id;
@@ -323,7 +339,7 @@ li_status lii_failed_encode(const lii_ending *e, lii_failed_rows *rows)
     status = write_row(e, &rows->row);
     if (status != LI_OK)
         return status;
-    return lii_failed_input_write(payload, lii_slice(e->tenant, LI_Z), unique_key, &rows->input);
+    return lii_failed_input_write(&input, &rows->input);
 }
 
 /* Most error documents are short and have a type and a message, which need no decoding and no cut. Returns 0, and writes
@@ -476,6 +492,7 @@ li_status li_event_each_failed(li_engine *engine, const char *name, size_t name_
                                void *user, li_error *err)
 {
     li_slice function = name ? lii_slice(name, name_len) : lii_piece(NULL, 0);
+    li_slice tenant = lii_name_cut_tenant(&function);
     char physical[sizeof((lii_lane *)NULL)->name];
     lii_failed_event stored;
     li_status status;
@@ -495,7 +512,10 @@ li_status li_event_each_failed(li_engine *engine, const char *name, size_t name_
     if (name && !lii_name_is_plain(function))
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "name",
                          "name must be a function's name without a qualifier, but is \"%.*s\"", LII_TEXT(function));
-    status = read_list(engine, function, &entries, &n);
+    status = lii_tenant_check_text(tenant, err);
+    if (status != LI_OK)
+        return status;
+    status = read_list(engine, function, tenant, &entries, &n);
     if (status != LI_OK)
         lii_error(err, status, LI_DETAIL_NONE, NULL, "cannot read the failed events: %s", li_strerror(status));
     lii_buf_init(&stored.input.bytes, &engine->allocator);

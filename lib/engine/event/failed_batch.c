@@ -28,7 +28,6 @@ static void describe_batch(li_engine *engine, const lii_failed_batch *batch, lii
 
 li_status lii_failed_add_batch(li_engine *engine, const lii_failed_batch *batch, li_id *id)
 {
-    const li_slice none = { NULL, 0 };
     lii_failed_rows rows = { .payload_len = batch->event.len };
     lii_failed_row row = { .attempts = 0 };
     li_queue_event as_event = { .header.payload_len = (uint32_t)batch->event.len };
@@ -43,7 +42,7 @@ li_status lii_failed_add_batch(li_engine *engine, const lii_failed_batch *batch,
     lii_buf_init(&rows.input, &engine->allocator);
     status = lii_failed_row_write(&row, &rows.row);
     if (status == LI_OK)
-        status = lii_failed_input_write(batch->event, none, none, &rows.input);
+        status = lii_failed_input_write(&(lii_failed_input){ .payload = batch->event }, &rows.input);
     if (status == LI_OK)
         status = lii_failed_write(engine, &rows);
     lii_failed_rows_fini(&rows);

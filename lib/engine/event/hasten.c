@@ -22,7 +22,7 @@ static void collect_if_later(void *user, const li_queue_entry *entry)
     lane_move *h = user;
 
     h->n_listed++;
-    if (entry->header.due_ms > h->now_ms)
+    if (lii_own_due_ms(entry->header.due_ms) > h->now_ms)
         lii_buf_add(&h->ids, &entry->header.id, sizeof(li_id));
 }
 
@@ -56,8 +56,8 @@ static li_status hasten_batch(lane_move *h, const li_id *ids, size_t n_ids)
             status = LI_OK;
     }
     for (size_t i = 0; i < n; i++) {
-        if (ends[i].header.due_ms > h->now_ms)
-            ends[i].header.due_ms = h->now_ms;
+        if (lii_own_due_ms(ends[i].header.due_ms) > h->now_ms)
+            lii_set_own_due(&ends[i].header, h->now_ms);
         if (h->lane)
             lii_dated_pin(&ends[i].header);
         if (lii_lease_settle(h->engine, &ends[i]) == LI_OK)
@@ -103,6 +103,8 @@ li_status lii_hasten_lane(li_engine *engine, lii_lane *lane, uint32_t number, co
                          "the queue backend cannot run all jobs now, because it lacks the method list or take_id");
     status = hasten_choice(&h, choice);
     *n += h.n_moved;
+    if (status == LI_OK && h.n_moved == 0) /* a function may have many lanes */
+        return LI_OK;
     committed = lii_queue_commit(engine, err);
     pthread_mutex_lock(&engine->lock);
     lii_queue_wake_locked(engine, number);
@@ -113,27 +115,61 @@ li_status lii_hasten_lane(li_engine *engine, lii_lane *lane, uint32_t number, co
     return committed;
 }
 
-static li_status hasten_function(li_engine *engine, const char *name, const lii_hasten_choice *choice, uint64_t *n,
-                                 li_error *err)
+static li_status hasten_function(li_engine *engine, const char *name, int32_t state, uint64_t *n, li_error *err)
 {
-    li_status status = lii_jobs_check_call(engine, name, err);
-    li_function *function;
-    lii_lane *lane = NULL;
+    lii_lane_walk lanes = { .state = state };
+    lii_jobs_name parts;
+    li_status status = lii_jobs_check_call(engine, name, &parts, err);
 
     if (status == LI_OK)
         status = lii_lanes_open(engine, name, err);
     if (status != LI_OK)
         return status;
-    function = lii_jobs_function(engine, name);
-    while (status == LI_OK && function && (lane = lii_lane_next(function, lane)) != NULL)
-        status = lii_hasten_lane(engine, lane, lane->number, choice, n, err);
-    return status;
+    lanes.function = lii_jobs_function(engine, parts.function);
+    lanes.tenant = parts.tenant;
+    while (status == LI_OK && lii_lane_walk_next(&lanes))
+        status = lii_hasten_lane(engine, lanes.at.lane, lanes.at.number, &(lii_hasten_choice){ .state = state }, n, err);
+    lii_lane_ref_close(&lanes.at);
+    return lanes.status == LI_OK ? status : lii_failed(err, lanes.status);
 }
 
+typedef struct chosen_jobs {
+    const li_function *function;
+    uint64_t *n_moved;
+    li_error *err;
+} chosen_jobs;
+
+static li_status hasten_chosen(const lii_lane_ref *in, const li_id *id, void *user)
+{
+    const chosen_jobs *chosen = user;
+    uint64_t n_before = *chosen->n_moved;
+    li_status status = LI_OK;
+
+    if (in->lane->function == chosen->function)
+        status = lii_hasten_lane(in->lane->engine, in->lane, in->number, &(lii_hasten_choice){ .ids = id, .n_ids = 1 },
+                                 chosen->n_moved, chosen->err);
+    return status == LI_OK && *chosen->n_moved == n_before ? LI_E_NOT_FOUND : status;
+}
+
+/* The jobs may be those of any tenant of the function. */
 li_status lii_hasten_jobs(li_engine *engine, const char *name, const li_id *ids, size_t n_ids, uint64_t *n,
                           li_error *err)
 {
-    return hasten_function(engine, name, &(lii_hasten_choice){ .ids = ids, .n_ids = n_ids }, n, err);
+    chosen_jobs chosen = { NULL, n, err };
+    lii_jobs_name parts;
+    li_status status = lii_jobs_check_call(engine, name, &parts, err);
+    int32_t state;
+
+    if (status == LI_OK)
+        status = lii_lanes_open(engine, name, err);
+    if (status == LI_OK)
+        chosen.function = lii_jobs_function(engine, parts.function);
+    for (size_t i = 0; i < n_ids && status == LI_OK; i++) {
+        status = lii_lanes_try(engine, &ids[i], hasten_chosen, &chosen, &state);
+        if (status == LI_E_NOT_FOUND) /* it has started or ended meanwhile */
+            status = LI_OK;
+    }
+    return status;
 }
 
 li_status li_jobs_run_all_now(li_engine *engine, const char *name, int32_t state, uint64_t *n, li_error *err)
@@ -148,5 +184,5 @@ li_status li_jobs_run_all_now(li_engine *engine, const char *name, int32_t state
     if (state != LI_JOB_RETRYING && state != LI_JOB_SCHEDULED)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "state",
                          "state must be LI_JOB_RETRYING or LI_JOB_SCHEDULED, but is %d", (int)state);
-    return hasten_function(engine, name, &(lii_hasten_choice){ .state = state }, n, err);
+    return hasten_function(engine, name, state, n, err);
 }

@@ -29,6 +29,14 @@ static int is_queue_shared(const li_engine *engine)
     return (engine->queue_ops.caps & LI_QUEUE_SHARED) != 0;
 }
 
+static uint32_t lane_of_key(const lii_key *key)
+{
+    uint32_t number;
+
+    memcpy(&number, key->text, sizeof number);
+    return number;
+}
+
 static int is_of_redrive(const lii_key *key)
 {
     size_t prefix_len = strlen(LII_REDRIVE_KEY);
@@ -66,6 +74,7 @@ static void forget_locked(li_engine *engine, lii_key *key)
         return;
     }
     lii_table_remove(&engine->locked.keys.table, key->text, key->len);
+    lii_tenants_count_key_locked(engine, lane_of_key(key), -1);
     if (is_of_redrive(key))
         engine->locked.keys.n_redrives--;
     if (key->prev)
@@ -79,7 +88,7 @@ static void forget_locked(li_engine *engine, lii_key *key)
     lii_free(&engine->allocator, key);
 }
 
-static void forget_old_locked(li_engine *engine, uint64_t now_ms)
+void lii_keys_forget_old_locked(li_engine *engine, uint64_t now_ms)
 {
     lii_key *key;
 
@@ -105,10 +114,9 @@ static li_status remember_unique_locked(li_engine *engine, lii_key *key)
 
 static li_status remember_locked(li_engine *engine, lii_key *key)
 {
-    li_status status = lii_table_put(&engine->locked.keys.table, key->text, key->len, key, NULL);
-
-    if (status != LI_OK)
-        return status;
+    if (lii_table_reserve(&engine->locked.keys.table, 1) != LI_OK || lii_tenants_count_key_locked(engine, lane_of_key(key), 1) != LI_OK)
+        return LI_E_NOMEM;
+    lii_table_put(&engine->locked.keys.table, key->text, key->len, key, NULL);
     if (is_of_redrive(key))
         engine->locked.keys.n_redrives++;
     key->prev = engine->locked.keys.last;
@@ -168,7 +176,7 @@ li_status lii_key_restore(void *user, uint32_t lane, const char *key, size_t key
     li_status status = LI_E_NOMEM;
 
     pthread_mutex_lock(&engine->lock);
-    forget_old_locked(engine, engine->queue_host.now_ms(engine));     /* an engine that sends no keys would keep those of others for ever */
+    lii_keys_forget_old_locked(engine, engine->queue_host.now_ms(engine));     /* an engine that sends no keys would keep those of others for ever */
     if (theirs)
         known = lii_table_get(&engine->locked.keys.table, theirs->text, theirs->len);
     if (known && known->is_pending && theirs->until_ms > lii_engine_steady_ms(engine))
@@ -209,16 +217,15 @@ li_status lii_unique_key_restore(void *user, uint32_t lane, const char *key, siz
     return status;
 }
 
-LII_COLD int lii_unique_key_find(const lii_lane *lane, li_slice key, li_id *id)
+LII_COLD int lii_unique_key_find(li_engine *engine, uint32_t lane, li_slice key, li_id *id)
 {
-    char text[sizeof lane->number + LI_IDEMPOTENCY_KEY_MAX];
-    li_engine *engine = lane->engine;
+    char text[sizeof lane + LI_IDEMPOTENCY_KEY_MAX];
     const lii_key *holder;
 
-    memcpy(text, &lane->number, sizeof lane->number);
-    memcpy(text + sizeof lane->number, key.ptr, key.len);
+    memcpy(text, &lane, sizeof lane);
+    memcpy(text + sizeof lane, key.ptr, key.len);
     pthread_mutex_lock(&engine->lock);
-    holder = lii_table_get(&engine->locked.keys.unique, text, sizeof lane->number + key.len);
+    holder = lii_table_get(&engine->locked.keys.unique, text, sizeof lane + key.len);
     if (holder && holder->is_pending && holder->prev) /* a replacement that is not stored yet */
         holder = holder->prev;
     if (holder)
@@ -326,7 +333,7 @@ static lii_key *find_locked(li_engine *engine, const lii_key *wanted, uint64_t n
 
     if (wanted->is_unique)
         return lii_table_get(&engine->locked.keys.unique, wanted->text, wanted->len);
-    forget_old_locked(engine, now_ms);
+    lii_keys_forget_old_locked(engine, now_ms);
     known = lii_table_get(&engine->locked.keys.table, wanted->text, wanted->len);
     if (!known || known->is_pending || known->until_ms > now_ms)
         return known;

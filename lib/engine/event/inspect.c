@@ -14,15 +14,19 @@ const char *li_job_state_name(int32_t state)
     return state >= LI_JOB_DUE && state <= LI_JOB_FAILED ? names[state - LI_JOB_DUE] : NULL;
 }
 
-li_status lii_jobs_check_call(li_engine *engine, const char *name, li_error *err)
+li_status lii_jobs_check_call(li_engine *engine, const char *name, lii_jobs_name *parts, li_error *err)
 {
+    li_slice function = name ? lii_slice(name, LI_Z) : LII_S("");
+
     if (lii_is_shut(engine))
         return lii_shut(engine, err);
-    if (name && !lii_name_is_plain(lii_slice(name, LI_Z)))
+    parts->tenant = lii_name_cut_tenant(&function);
+    snprintf(parts->function, sizeof parts->function, "%.*s", LII_TEXT(function));
+    if (name && !lii_name_is_plain(function))
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "name",
                          "name must be a function's name without a qualifier, but is \"%.100s\"", name);
     lii_dated_refresh(engine);
-    return LI_OK;
+    return lii_tenant_check_text(parts->tenant, err);
 }
 
 static li_status lacks_method(const char *method, li_error *err)
@@ -58,7 +62,8 @@ typedef struct tally {
 } tally;
 
 typedef struct census {
-    const char *name; /* NULL: all functions */
+    const char *name; /* NAME or NAME@TENANT; NULL: all functions */
+    lii_jobs_name parts;
     lii_buf tallies;
 } census;
 
@@ -68,7 +73,7 @@ static void add_tally(void *user, li_slice function, uint64_t failed)
     tally t = { .failed = failed };
 
     snprintf(t.name, sizeof t.name, "%.*s", LII_TEXT(function));
-    if (t.name[0] && (!c->name || strcmp(c->name, t.name) == 0))
+    if (t.name[0] && (!c->name || strcmp(c->parts.function, t.name) == 0))
         lii_buf_add(&c->tallies, &t, sizeof t);
 }
 
@@ -81,14 +86,14 @@ static li_status take_census(li_engine *engine, census *c)
     if (engine->catch_up)
         engine->catch_up(engine, 1);
     if (c->name) {
-        add_tally(c, lii_slice(c->name, LI_Z), 0);
+        add_tally(c, lii_slice(c->parts.function, LI_Z), 0);
     } else {
         pthread_mutex_lock(&engine->lock);
         while ((function = lii_function_next_locked(engine, &i)) != NULL)
             add_tally(c, lii_slice(function->name, LI_Z), 0);
         pthread_mutex_unlock(&engine->lock);
     }
-    status = lii_failed_count(engine, add_tally, c);
+    status = lii_failed_count(engine, c->parts.tenant, add_tally, c);
     return status == LI_OK ? c->tallies.status : status;
 }
 
@@ -97,38 +102,63 @@ static int by_name(const void *one, const void *other)
     return strcmp(((const tally *)one)->name, ((const tally *)other)->name);
 }
 
-static li_status count_lane(const lii_lane *lane, li_job_counts *counts)
+static void add_queued(li_engine *engine, const li_queue_counts *queued, uint64_t now_ms, li_job_counts *counts)
 {
-    li_engine *engine = lane->engine;
-    uint64_t now_ms = lii_engine_steady_ms(engine);
-    li_queue_counts in_lane = { .size = sizeof in_lane, .first_due_ms = UINT64_MAX };
-    li_status status = engine->queue_ops.count(engine->queue, lane->number, now_ms, &in_lane);
-    uint64_t due_ms = lii_engine_date_of(engine, in_lane.first_due_ms);
+    uint64_t due_ms = lii_engine_date_of(engine, queued->first_due_ms);
 
-    counts->due += in_lane.due;
-    counts->scheduled += in_lane.scheduled;
-    counts->retrying += in_lane.retrying;
-    counts->running += in_lane.running;
-    if (in_lane.first_due_ms <= now_ms && (counts->oldest_due_ms == 0 || due_ms < counts->oldest_due_ms))
+    counts->due += queued->due;
+    counts->scheduled += queued->scheduled;
+    counts->retrying += queued->retrying;
+    counts->running += queued->running;
+    if (queued->first_due_ms <= now_ms && (counts->oldest_due_ms == 0 || due_ms < counts->oldest_due_ms))
         counts->oldest_due_ms = due_ms;
+}
+
+/* A shared queue counts the jobs of all tenants with one query. */
+static li_status count_lanes(li_function *function, li_slice tenant, li_job_counts *counts)
+{
+    const li_queue_counts none = { .size = sizeof none, .first_due_ms = UINT64_MAX };
+    li_engine *engine = function->engine;
+    uint64_t now_ms = lii_engine_steady_ms(engine);
+    lii_lane_walk lanes = { .function = function, .tenant = tenant };
+    li_status status = LI_OK;
+    li_queue_counts queued;
+
+    lanes.skips_tenants = !tenant.ptr && lii_queue_may_ask_others(engine);
+    while (status == LI_OK && lii_lane_walk_next(&lanes)) {
+        queued = none;
+        status = engine->queue_ops.count(engine->queue, lanes.at.number, now_ms, &queued);
+        add_queued(engine, &queued, now_ms, counts);
+    }
+    lii_lane_ref_close(&lanes.at);
+    if (status != LI_OK || !lanes.skips_tenants)
+        return status;
+    queued = none;
+    status = engine->sharing.ops->count_tenants(engine->sharing.self, function->name, now_ms, &queued);
+    add_queued(engine, &queued, now_ms, counts);
     return status;
 }
 
+static int is_tenant_paused_locked(const li_function *function, li_slice id)
+{
+    const lii_tenant *tenant = id.ptr ? lii_tenant_find_locked(function, id) : NULL;
+
+    return tenant && tenant->own.is_paused;
+}
+
 /* Adds the jobs in the queue. Returns LI_E_NOT_FOUND if the function does not exist and has no jobs. */
-static li_status count_function(li_engine *engine, li_job_counts *counts)
+static li_status count_function(li_engine *engine, const char *name, li_slice tenant, li_job_counts *counts)
 {
     li_status status = lii_lanes_open(engine, counts->function, NULL);
-    li_function *function = lii_jobs_function(engine, counts->function);
+    li_function *function = lii_jobs_function(engine, name);
     int exists = 0;
 
-    if (function) {
+    if (function && status == LI_OK) {
         pthread_mutex_lock(&engine->lock);
         exists = lii_function_exists_locked(function);
-        counts->is_paused = lii_function_is_paused_locked(function);
+        counts->is_paused = lii_function_is_paused_locked(function) || is_tenant_paused_locked(function, tenant);
         pthread_mutex_unlock(&engine->lock);
-        for (lii_lane *lane = lii_lane_next(function, NULL); lane && status == LI_OK;
-             lane = lii_lane_next(function, lane))
-            status = count_lane(lane, counts);
+        status = count_lanes(function, tenant, counts);
     }
     if (status != LI_OK || exists)
         return status;
@@ -144,12 +174,13 @@ static li_status report_counts(li_engine *engine, const census *c, li_job_counts
     if (n > 1)
         qsort(tallies, n, sizeof(tally), by_name);
     for (size_t i = 0; i < n;) {
-        li_job_counts counts = { .size = sizeof counts, .function = tallies[i].name };
+        const char *function = tallies[i].name;
+        li_job_counts counts = { .size = sizeof counts, .function = c->name ? c->name : function };
         li_status status;
 
-        for (; i < n && strcmp(tallies[i].name, counts.function) == 0; i++)
+        for (; i < n && strcmp(tallies[i].name, function) == 0; i++)
             counts.failed += tallies[i].failed;
-        status = count_function(engine, &counts);
+        status = count_function(engine, function, c->parts.tenant, &counts);
         if (status == LI_OK)
             each(user, &counts);
         else if (status != LI_E_NOT_FOUND || c->name)
@@ -165,7 +196,7 @@ li_status li_jobs_count(li_engine *engine, const char *name, li_job_counts_visit
 
     if (!engine || !each)
         return lii_is_null(err, "engine or each");
-    status = lii_jobs_check_call(engine, name, err);
+    status = lii_jobs_check_call(engine, name, &c.parts, err);
     if (status != LI_OK)
         return status;
     if (!engine->queue_ops.count)
@@ -176,7 +207,7 @@ li_status li_jobs_count(li_engine *engine, const char *name, li_job_counts_visit
         status = report_counts(engine, &c, each, user);
     lii_buf_fini(&c.tallies);
     if (status == LI_E_NOT_FOUND && name)
-        return lii_not_found(engine, name, strlen(name), "", err);
+        return lii_not_found(engine, c.parts.function, strlen(c.parts.function), "", err);
     return status == LI_OK ? LI_OK : cannot_read(status, err);
 }
 
@@ -185,13 +216,13 @@ li_status li_jobs_count(li_engine *engine, const char *name, li_job_counts_visit
 typedef struct job_copy {
     struct job_copy *next;
     li_job job;
-    char bytes[]; /* its texts, key and payload */
+    char bytes[]; /* its texts, keys and payload */
 } job_copy;
 
 typedef struct job_list {
     li_engine *engine;
     int is_page;
-    const lii_lane *lane; /* whose events the queue is visiting */
+    const lii_lane_ref *in; /* the lane whose events the queue is visiting */
     uint64_t now_ms;
     job_copy *first, *last;
     size_t n;
@@ -200,7 +231,7 @@ typedef struct job_list {
 
 static void add_job(job_list *list, li_job job)
 {
-    const char **texts[] = { &job.function, &job.qualifier, &job.error_type, &job.error_message };
+    const char **texts[] = { &job.function, &job.qualifier, &job.tenant, &job.error_type, &job.error_message };
     enum { N_TEXTS = sizeof texts / sizeof texts[0] };
     size_t size;
     job_copy *copy;
@@ -208,7 +239,7 @@ static void add_job(job_list *list, li_job job)
 
     if (list->is_page && job.payload.len > LI_QUEUE_PREVIEW)
         job.payload.len = LI_QUEUE_PREVIEW;
-    size = sizeof *copy + job.payload.len + job.unique_key.len + 2;
+    size = sizeof *copy + job.payload.len + job.unique_key.len + job.order_key.len + 3;
     for (size_t i = 0; i < N_TEXTS; i++)
         size += strlen(*texts[i]) + 1;
     copy = lii_alloc(&list->engine->allocator, size);
@@ -220,6 +251,7 @@ static void add_job(job_list *list, li_job job)
     for (size_t i = 0; i < N_TEXTS; i++)
         *texts[i] = lii_slice_append_z(&end, lii_slice(*texts[i], LI_Z)).ptr;
     job.unique_key = lii_slice_append_z(&end, job.unique_key);
+    job.order_key = lii_slice_append_z(&end, job.order_key);
     job.payload = lii_slice_append_z(&end, job.payload);
     job.size = sizeof job;
     copy->job = job;
@@ -240,22 +272,31 @@ static void add_entry(void *user, const li_queue_entry *entry)
 {
     job_list *list = user;
     const li_event_header *header = &entry->header;
+    const lii_lane *lane = list->in->lane;
+    li_slice in_tail = lii_tail_seek(entry->tail, header->tail_len, LI_TAIL_TENANT);
+    char tenant[LI_TENANT_MAX + 1] = "";
     lii_failed_row error;
 
+    if (in_tail.len > 0)
+        lii_slice_copy(tenant, sizeof tenant, in_tail);
     lii_failed_row_read(entry->error.len > 0 ? entry->error : LII_S("{}"), &error);
     add_job(list, (li_job){ .id = header->id,
-                            .function = list->lane->function->name,
-                            .qualifier = list->lane->qualifier,
+                            .function = lane->function->name,
+                            .qualifier = lane->qualifier,
+                            .tenant = list->in->tenant ? list->in->tenant->id : tenant,
                             .payload = entry->payload,
                             .payload_len = header->payload_len,
                             .unique_key = lii_tail_seek(entry->tail, header->tail_len, LI_TAIL_UNIQUE_KEY),
+                            .order_key = lii_tail_seek(entry->tail, header->tail_len, LI_TAIL_ORDER_KEY),
                             .error_type = error.error_type,
                             .error_message = error.error_message,
                             .accepted_ms = lii_engine_date_of(list->engine, header->accepted_ms),
-                            .due_ms = lii_engine_date_of(list->engine, header->due_ms),
+                            .due_ms = lii_engine_date_of(list->engine, lii_own_due_ms(header->due_ms)),
                             .failed_ms = error.failed_ms,
                             .attempts = lii_event_starts(header),
                             .state = state_of(entry, list->now_ms) });
+    if (list->status == LI_OK && list->last->job.order_key.len > 0 && !lii_engine_keeps_order(list->engine))
+        list->last->job.waits_for = entry->waits_for;
 }
 
 /* A page includes a job whose payload is damaged or missing, so that the job can be found and discarded. */
@@ -270,13 +311,15 @@ static li_status add_failed(job_list *list, const char *key)
     lii_buf_init(&stored.input.bytes, &list->engine->allocator);
     status = lii_failed_read(list->engine, key, &stored);
     if (list->is_page && stored.row.function[0] && (status == LI_E_CORRUPT || status == LI_E_NOT_FOUND)) {
-        stored.input.payload = stored.input.unique_key = lii_piece(NULL, 0);
+        stored.input.payload = stored.input.unique_key = stored.input.order_key = lii_piece(NULL, 0);
         status = LI_OK;
     }
     if (status == LI_OK)
         add_job(list, (li_job){ .id = id,
                                 .function = stored.row.function,
                                 .qualifier = stored.row.qualifier,
+                                .tenant = stored.row.tenant,
+                                .order_key = stored.input.order_key,
                                 .payload = stored.input.payload,
                                 .payload_len = stored.row.payload_len,
                                 .unique_key = stored.input.unique_key,
@@ -308,12 +351,17 @@ static li_status hand_out(job_list *list, li_status status, li_job_visitor each,
 
 /* ---- one job */
 
-static li_status get_from(lii_lane *lane, const li_id *id, void *user)
+static li_status get_from(const lii_lane_ref *in, const li_id *id, void *user)
 {
     job_list *list = user;
+    li_engine *engine = list->engine;
+    li_status status;
 
-    list->lane = lane;
-    return lane->engine->queue_ops.get(lane->engine->queue, lane->number, id, add_entry, list);
+    list->in = in;
+    status = engine->queue_ops.get(engine->queue, in->number, id, add_entry, list);
+    if (status == LI_OK && list->last)
+        lii_order_first(engine, in->number, list->last->job.order_key, id, &list->last->job.waits_for);
+    return status;
 }
 
 /* The store is asked first, because a search of the queue for an ID that is not there takes longest. It is asked again
@@ -322,12 +370,13 @@ li_status li_job_get(li_engine *engine, const li_id *id, li_job_visitor each, vo
 {
     job_list list = { .engine = engine };
     char key[LI_ID_TEXT_SIZE];
+    lii_jobs_name unused;
     int32_t state = 0;
     li_status status;
 
     if (!engine || !id || !each)
         return lii_is_null(err, "engine, id or each");
-    status = lii_jobs_check_call(engine, NULL, err);
+    status = lii_jobs_check_call(engine, NULL, &unused, err);
     if (status != LI_OK)
         return status;
     li_id_format(id, key);
@@ -347,38 +396,41 @@ li_status li_job_get(li_engine *engine, const li_id *id, li_job_visitor each, vo
 
 /* ---- a job by its unique key */
 
-static li_status find_holder(li_engine *engine, const char *function_name, const char *lane_name, li_slice key,
-                             li_id *id)
+/* name is NAME[:QUALIFIER][@TENANT], and parts has its function and tenant. */
+static li_status find_holder(li_engine *engine, const char *name, const lii_jobs_name *parts, li_slice key, li_id *id)
 {
-    li_function *function = lii_jobs_function(engine, function_name);
-    lii_lane *lane = NULL;
+    lii_lane_walk lanes = { .tenant = parts->tenant, .skips_tenants = 1 };
+    li_slice qualified = lii_piece(name, strcspn(name, "@"));
+    int is_found = 0;
 
     if (lii_queue_may_ask_others(engine))
-        return engine->sharing.ops->find_unique(engine->sharing.self, lane_name, key, id);
+        return engine->sharing.ops->find_unique(engine->sharing.self, name, key, id);
     if (engine->queue_ops.caps & LI_QUEUE_SHARED)
         return LI_E_NOTSUP;
-    while (function && (lane = lii_lane_next(function, lane)) != NULL)
-        if (strcmp(lane->name, lane_name) == 0 && lii_unique_key_find(lane, key, id))
-            return LI_OK;
-    return LI_E_NOT_FOUND;
+    lanes.function = lii_jobs_function(engine, parts->function);
+    while (!is_found && lii_lane_walk_next(&lanes))
+        is_found = lii_slice_is(qualified, lanes.at.lane->name) && lii_unique_key_find(engine, lanes.at.number, key, id);
+    lii_lane_ref_close(&lanes.at);
+    return is_found ? LI_OK : LI_E_NOT_FOUND;
 }
 
 li_status li_job_find(li_engine *engine, const char *name, const char *key, size_t key_len, li_id *id, li_error *err)
 {
     li_invoke_options sent = LI_INVOKE_OPTIONS_INIT;
-    char function[LII_FAILED_FUNCTION_SIZE];
+    char unqualified[LI_QUEUE_LANE_MAX + 1];
+    lii_jobs_name parts;
     li_status status;
 
     if (!engine || !name || !key || !id)
         return lii_is_null(err, "engine, name, key or id");
     sent.unique_key = lii_slice(key, key_len);
-    snprintf(function, sizeof function, "%.*s", (int)strcspn(name, ":"), name);
-    status = lii_jobs_check_call(engine, function, err);
+    snprintf(unqualified, sizeof unqualified, "%.*s%s", (int)strcspn(name, ":@"), name, name + strcspn(name, "@"));
+    status = lii_jobs_check_call(engine, unqualified, &parts, err);
     if (status == LI_OK)
         status = lii_key_check(engine, &sent, err);
     if (status != LI_OK)
         return status;
-    status = find_holder(engine, function, name, sent.unique_key, id);
+    status = find_holder(engine, name, &parts, sent.unique_key, id);
     if (status == LI_E_NOTSUP)
         return lii_error(err, status, LI_DETAIL_BACKEND_METHOD, "key",
                          "this shared queue cannot find a job by its key; use li_jobs_list");
@@ -392,7 +444,8 @@ li_status li_job_find(li_engine *engine, const char *name, const char *key, size
 
 /* ---- pages */
 
-/* As text it is DUE.SEQUENCE.QUALIFIER, and for failed jobs FAILED_MS.0.KEY. */
+/* As text it is DUE.SEQUENCE.QUALIFIER, among the lanes of all tenants DUE.SEQUENCE.@POSITION, and for failed jobs
+ * FAILED_MS.0.KEY. */
 typedef struct page_cursor {
     li_queue_cursor position;
     char text[sizeof((lii_lane *)NULL)->qualifier];
@@ -425,7 +478,7 @@ static li_status read_cursor(const char *text, page_cursor *cursor, li_error *er
     return LI_OK;
 }
 
-static li_status list_failed(job_list *list, const char *name, size_t max, page_cursor *cursor)
+static li_status list_failed(job_list *list, const lii_jobs_name *name, size_t max, page_cursor *cursor)
 {
     lii_failed_position before = { cursor->is_set ? cursor->position.due : INT64_MAX, "" };
     const lii_failed_position *page;
@@ -450,27 +503,45 @@ static li_status list_failed(job_list *list, const char *name, size_t max, page_
     return status;
 }
 
-static li_status list_queued(job_list *list, const char *name, int32_t state, size_t max, page_cursor *cursor)
+/* Moves the cursor to the walk's lane. Returns 0 if it is past that lane already. */
+static int move_cursor(page_cursor *cursor, const lii_lane_walk *lanes)
+{
+    char text[sizeof cursor->text];
+
+    if (lanes->has_ended_plain)
+        snprintf(text, sizeof text, "@%" PRIu64, lanes->position);
+    else
+        memcpy(text, lanes->at.lane->qualifier, sizeof text);
+    if (!lanes->has_ended_plain && strcmp(text, cursor->text) < 0)
+        return 0;
+    if (strcmp(text, cursor->text) != 0)
+        cursor->position = (li_queue_cursor){ 0, 0 };
+    memcpy(cursor->text, text, sizeof text);
+    return 1;
+}
+
+static li_status list_queued(job_list *list, const char *name, const lii_jobs_name *parts, int32_t state, size_t max,
+                             page_cursor *cursor)
 {
     li_engine *engine = list->engine;
     li_status status = lii_lanes_open(engine, name, NULL);
-    li_function *function = lii_jobs_function(engine, name);
-    lii_lane *lane = NULL;
+    lii_lane_walk lanes = { .function = lii_jobs_function(engine, parts->function),
+                            .tenant = parts->tenant,
+                            .state = state };
 
-    while (status == LI_OK && list->n < max && function && (lane = lii_lane_next(function, lane)) != NULL) {
-        int order = strcmp(lane->qualifier, cursor->text);
-
-        if (order < 0)
-            continue;
-        if (order > 0)
-            cursor->position = (li_queue_cursor){ 0, 0 };
-        memcpy(cursor->text, lane->qualifier, sizeof cursor->text);
-        list->lane = lane;
-        status = engine->queue_ops.list(engine->queue, lane->number, state, list->now_ms, &cursor->position,
-                                        max - list->n, add_entry, list);
+    if (cursor->text[0] == '@') {
+        lanes.has_ended_plain = 1;
+        lanes.position = strtoull(cursor->text + 1, NULL, 10) - 1;
     }
+    list->in = &lanes.at;
+    while (status == LI_OK && list->n < max && lii_lane_walk_next(&lanes))
+        if (move_cursor(cursor, &lanes))
+            status = engine->queue_ops.list(engine->queue, lanes.at.number, state, list->now_ms, &cursor->position,
+                                            max - list->n, add_entry, list);
+    lii_lane_ref_close(&lanes.at);
+    list->in = NULL;
     cursor->is_set = list->n >= max;
-    return status;
+    return status == LI_OK ? lanes.status : status;
 }
 
 static li_status check_page(const li_engine *engine, int32_t state, size_t max, li_error *err)
@@ -488,12 +559,13 @@ li_status li_jobs_list(li_engine *engine, const char *name, int32_t state, char 
                        li_job_visitor each, void *user, li_error *err)
 {
     job_list list = { .engine = engine, .is_page = 1 };
+    lii_jobs_name parts;
     page_cursor at;
     li_status status;
 
     if (!engine || !name || !cursor || !each)
         return lii_is_null(err, "engine, name, cursor or each");
-    status = lii_jobs_check_call(engine, name, err);
+    status = lii_jobs_check_call(engine, name, &parts, err);
     if (status == LI_OK)
         status = check_page(engine, state, max, err);
     if (status == LI_OK)
@@ -501,7 +573,10 @@ li_status li_jobs_list(li_engine *engine, const char *name, int32_t state, char 
     if (status != LI_OK)
         return status;
     list.now_ms = lii_engine_steady_ms(engine);
-    status = state == LI_JOB_FAILED ? list_failed(&list, name, max, &at) : list_queued(&list, name, state, max, &at);
+    if (state == LI_JOB_FAILED)
+        status = list_failed(&list, &parts, max, &at);
+    else
+        status = list_queued(&list, name, &parts, state, max, &at);
     status = hand_out(&list, status, each, user, err);
     if (status == LI_OK && at.is_set)
         snprintf(cursor, LI_JOBS_CURSOR_SIZE, "%" PRIu64 ".%" PRIu64 ".%s", at.position.due, at.position.sequence,

@@ -67,6 +67,8 @@ LII_COLD li_status lii_lane_get_locked(li_function *function, const char *qualif
     lane->stall.since_ns = lii_now_ns(engine);
     lane->timer.run = lii_lane_run;
     lane->timer.user = lane;
+    lii_heap_init(&lane->tenants.ready, &engine->allocator);
+    lii_heap_init(&lane->tenants.later, &engine->allocator);
     atomic_init(&lane->armed_ns, LI_NEVER);
     atomic_init(&lane->first_born_ms, UINT64_MAX);
     lane->next = function->locked.lanes;
@@ -84,8 +86,15 @@ LII_COLD void lii_lanes_free(li_engine *engine)
 
     lii_suspects_free(engine);
     lii_heap_fini(&engine->locked.ready.lanes);
-    for (i = 0; i < engine->locked.lanes.n; i++)
-        lii_free(&engine->allocator, engine->locked.lanes.by_number[i]);
+    for (i = 0; i < engine->locked.lanes.n; i++) {
+        lii_lane *lane = engine->locked.lanes.by_number[i];
+
+        if (!lane)
+            continue;
+        lii_heap_fini(&lane->tenants.ready);
+        lii_heap_fini(&lane->tenants.later);
+        lii_free(&engine->allocator, lane);
+    }
     lii_free(&engine->allocator, engine->locked.lanes.by_number);
     engine->locked.lanes.by_number = NULL;
     engine->locked.lanes.n = 0;
@@ -109,15 +118,20 @@ void lii_lane_arm_again(lii_lane *lane, li_status taken, uint64_t due_ms)
 
 /* How many events to take at once. Workers take those of a slow function one by one, so that other workers get the next. An engine without
  * threads could give none back during a slow handler, so it takes only one if other processes share the queue, or if an event of higher
- * priority may come. */
+ * priority may come. Where tenants take turns, only quick jobs share its batch. */
 static size_t batch_size(const lii_lane *lane, uint64_t capacity)
 {
-    uint64_t size = LII_BATCH, typical_ns = atomic_load_explicit(&lane->typical_ns, memory_order_relaxed);
+    const li_engine *engine = lane->engine;
+    uint64_t typical_ns = atomic_load_explicit(&lane->typical_ns, memory_order_relaxed);
+    uint64_t n_quick = typical_ns > 0 ? 200 * LI_US_NS / typical_ns : 1;
+    uint64_t size = LII_BATCH;
 
-    if (atomic_load_explicit(&lane->engine->is_threaded, memory_order_relaxed))
-        size = typical_ns > 0 ? 200 * LI_US_NS / typical_ns : 1;
-    else if (has_priorities(lane->engine) || ((lane->engine->queue_ops.caps & LI_QUEUE_SHARED) && !lane->engine->is_virtual))
+    if (atomic_load_explicit(&engine->is_threaded, memory_order_relaxed))
+        size = n_quick;
+    else if (has_priorities(engine) || ((engine->queue_ops.caps & LI_QUEUE_SHARED) && !engine->is_virtual))
         size = 1;
+    else if (lii_lane_has_tenants(lane))
+        size = engine->is_virtual ? 1 : n_quick;
     if (size < 1 || lii_phase(lane->engine) != LII_PHASE_RUNNING)
         size = 1;
     if (size > LII_BATCH)
@@ -255,7 +269,7 @@ static void run_batch_of(lii_thread *worker, lii_batch *batch, int what, uint64_
  * of armed_ns finds all events whose producers did not arm the lane. */
 static int lane_begin_locked(lii_lane *lane, lii_thread *worker, int may_hold, uint64_t now, size_t *max)
 {
-    int holds = may_hold && lii_worker_is_alone_locked(lane->engine, now), what;
+    int holds = may_hold && !lii_lane_has_tenants(lane) && lii_worker_is_alone_locked(lane->engine, now), what;
 
     if (!holds || worker->held != lane) {
         if (worker)
@@ -370,9 +384,8 @@ static LII_COLD int borrow_for_events(li_function *function)
 
 static LII_COLD void turn_without_slot(lii_lane *lane, uint64_t now_ms)
 {
-    li_engine *engine = lane->engine;
     int is_patient = lii_lane_is_patient(lane);
-    uint64_t due_ms = is_patient ? lii_call_next_due(engine, lane->number) : now_ms;
+    uint64_t due_ms = is_patient ? lii_lane_next_due(lane) : now_ms;
 
     if (due_ms > now_ms || borrow_for_events(lane->function)) {
         lii_lane_arm_again(lane, LI_OK, due_ms > now_ms ? due_ms : now_ms);
@@ -416,22 +429,15 @@ static LII_COLD void update_offer_locked(lii_lane *lane, uint64_t due_ms)
 /* Fills the batch, which stays empty after an error. Only a batch that is going to start has a claim, and needs limits. */
 static li_status take_batch(lii_batch *batch, li_lease *leases, uint64_t now_ms, size_t max)
 {
-    lii_lane *lane = batch->lane;
-    li_status status;
+    li_status status = lii_lane_take(batch, now_ms, lease_end(batch->lane, now_ms), max, leases);
 
-    if (batch->n_claimed > 0)
-        status = lii_shared_limits_take(batch, now_ms, lease_end(lane, now_ms), max, leases);
-    else
-        status = lii_queue_take(lane->engine, lane->number, now_ms, lease_end(lane, now_ms), max, leases, &batch->n);
-    if (status != LI_OK)
-        batch->n = 0;
     if (batch->n_claimed > 0)
         lii_claim_taken(batch);
     return status;
 }
 
 /* In poll mode, a turn leases one event if it runs for a caller, and otherwise none. A queue may withhold a due event, for example at a
- * limit on its leases. The lane then pauses, or the caller would never return. */
+ * limit on its leases. The lane then pauses, or the caller would never return. With tenants, only that tenant pauses. */
 static LII_COLD void pulled_turn(lii_batch *batch, li_lease *leases, uint64_t now_ms)
 {
     lii_lane *lane = batch->lane;
@@ -439,11 +445,13 @@ static LII_COLD void pulled_turn(lii_batch *batch, li_lease *leases, uint64_t no
     int has_caller = lii_poll_has_caller(lane->function);
     li_status taken = LI_OK;
     uint64_t due_ms;
+    int is_withheld;
 
     if (has_caller)
         taken = take_batch(batch, leases, now_ms, 1);
-    due_ms = taken == LI_OK ? lii_call_next_due(engine, lane->number) : 0;
-    if (taken != LI_OK || (has_caller && batch->n == 0 && due_ms <= now_ms)) {
+    due_ms = taken == LI_OK ? lii_lane_confirm_due(lane) : 0;
+    is_withheld = has_caller && batch->n == 0 && due_ms <= now_ms;
+    if (taken != LI_OK || (is_withheld && !lii_lane_has_tenants(lane))) {
         lii_offer_set(engine, &lane->offer, NULL, NULL);
         lii_lane_arm_again(lane, taken, lii_engine_steady_ms(engine) + WITHHELD_WAIT_MS);
         lii_claim_release(batch);
@@ -485,7 +493,7 @@ static int is_runnable_here(lii_lane *lane)
 /* Nothing reports that missing code has appeared, so the lane asks again for as long as events wait. */
 static LII_COLD void unrunnable_turn(lii_lane *lane, uint64_t now_ms)
 {
-    if (lii_call_next_due(lane->engine, lane->number) == UINT64_MAX)
+    if (lii_lane_confirm_due(lane) == UINT64_MAX)
         return;
     lii_lane_arm_again(lane, LI_E_NOTSUP, now_ms);
     lii_stranded_expire(lane);
@@ -549,7 +557,7 @@ static int lane_turn(lii_lane *lane, lii_thread *worker, int *may_hold, int *is_
     if (taken != LI_OK)
         batch.n = 0;
     if (!is_held)
-        lii_lane_arm_again(lane, taken, batch.n == max ? now_ms : lii_call_next_due(engine, lane->number));
+        lii_lane_arm_again(lane, taken, batch.n == max ? now_ms : lii_lane_next_due(lane));
     else if (batch.n == 0)
         *may_hold = 0;           /* the next look is the last */
     let_next_be_chosen(engine, is_chosen);
@@ -704,5 +712,5 @@ static LII_COLD void offer_lanes_locked(li_function *function)
     lii_offers_review_locked(function->engine);
 }
 
-const lii_slot_users lii_lane_slot_users = { slot_free_locked,    stuck_locked,       stuck,           lii_suspect_overdue,
-                                             process_free_locked, offer_lanes_locked, lii_stalls_check };
+const lii_slot_users lii_lane_slot_users = { slot_free_locked,    stuck_locked,       stuck,            lii_suspect_overdue,
+                                             process_free_locked, offer_lanes_locked, lii_stalls_check, lii_tenant_end_handler_locked };

@@ -44,6 +44,12 @@ struct lii_lane {                    /* engine.lock */
         uint32_t n_invitations;      /* up to so many of them invite another worker */
         int is_waiting;              /* claims have used up a limit of the function, and the next release wakes the lane */
     } claims;
+    struct {                         /* tenant.h */
+        atomic_int are_used;         /* set once, under engine.lock */
+        lii_heap ready;              /* the tenant lanes that can start a job, by handler time */
+        lii_heap later;              /* those that wait for a time */
+        size_t n_lanes;
+    } tenants;
     uint64_t n_refused;              /* delivery.c: its deliveries that wait in memory, because the queue or the store has refused them */
     uint64_t n_expiring;             /* unsettled.c: its unsettled leases that could not be extended; it takes no events meanwhile */
     int32_t is_blocked;
@@ -56,23 +62,12 @@ struct lii_lane {                    /* engine.lock */
     char name[216];                  /* NAME or NAME:QUALIFIER */
 };
 
-/* The counts of a lane, without oldest_accepted_ms, for which the queue might have to look at every event. */
-static inline li_queue_stats lii_lane_counts(const lii_lane *lane)
-{
-    li_queue_stats stats = { sizeof stats, 0, 0, 0, UINT64_MAX };
-
-    lane->engine->queue_ops.stats(lane->engine->queue, lane->number, &stats);
-    return stats;
-}
-
-/* When the lane's oldest waiting event is due; UINT64_MAX: none waits. PostgreSQL's next_due may have to ask the database.
- * Call it without engine.lock, because a queue may commit in next_due, and call back. */
-static inline uint64_t lii_lane_oldest_due(const lii_lane *lane)
-{
-    const lii_sharing *sharing = &lane->engine->sharing;
-
-    return sharing->ops ? sharing->ops->oldest_due(sharing->self, lane->number) : lii_call_next_due(lane->engine, lane->number);
-}
+/* A lane of the queue. Its number stays valid while its tenant is held, or while it has an event (tenant.h). */
+typedef struct lii_lane_ref {
+    lii_lane *lane;
+    lii_tenant *tenant; /* NULL: none is held */
+    uint32_t number;
+} lii_lane_ref;
 
 /* The queue's take, with its result noted for the health check. */
 static inline li_status lii_queue_take(li_engine *engine, uint32_t lane, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases,
@@ -134,13 +129,15 @@ static inline void lii_lane_note_progress(lii_lane *lane)
         atomic_store_explicit(&lane->has_progress, 1, memory_order_relaxed);
 }
 
-/* In a job queue, a function's jobs wait while so many of its handlers have timed out and still hold a thread. Otherwise
- * its retries would take all threads from the other functions. */
+/* In a job queue, a function's or a tenant's jobs wait while so many of its handlers have timed out and still hold a thread.
+ * Otherwise its retries would take all threads from the others. One tenant must not stop the function's other tenants. */
+enum { LII_STUCK_MOST = 8, LII_STUCK_MOST_WITH_TENANTS = 4 * LII_STUCK_MOST };
+
 static inline int lii_has_too_many_stuck_locked(const li_function *function)
 {
-    enum { STUCK_MOST = 8 };
+    uint64_t most = function->locked.tenancy ? LII_STUCK_MOST_WITH_TENANTS : LII_STUCK_MOST;
 
-    return function->locked.n_stuck >= STUCK_MOST && function->engine->keeps_work;
+    return function->locked.n_stuck >= most && function->engine->keeps_work;
 }
 
 /* ---- stalls.c */
@@ -167,6 +164,8 @@ void lii_rate_limit_give_locked(li_function *function, lii_rate_limit *limit); /
 void lii_rate_changed_locked(li_function *function);                /* more events may start than a take has found */
 void lii_rate_add_start(lii_rate_limit *limit, int64_t start_ns);   /* which is the newest */
 int64_t lii_rate_get_start(const lii_rate_limit *limit, size_t back); /* from 1, the newest; LII_NO_START: none */
+uint64_t lii_rate_free_ns(const lii_rate_limit *limit, size_t back, uint64_t period_ms); /* when that start leaves the period */
+void lii_rate_copy_starts(lii_rate_limit *to, const lii_rate_limit *from);               /* the newest, as many as fit */
 /* How many events may start now, up to max. If none may, *at_ns is when one may. */
 size_t lii_rate_allows_locked(const li_function *function, uint64_t now_ns, size_t max, uint64_t *at_ns);
 int lii_rate_count_start(li_function *function);                    /* returns 0 if the limit does not allow it */
@@ -175,40 +174,65 @@ typedef struct lii_counted_start {
     uint64_t asked_ns;  /* when the take began */
     uint64_t latest_ns; /* the count holds for no later start; 0: the queue has counted none */
 } lii_counted_start;
-int lii_rate_admit(lii_lane *lane, lii_counted_start *counted);     /* as lii_rate_count_start; clears *counted if it returns 1 */
+int lii_rate_admit(lii_lane *lane, const lii_counted_start *counted); /* as lii_rate_count_start, for a stored rate too */
 
 /* ---- rate_starts.c: the starts of a stored rate outlast the process */
 
 #define LII_RATE_STARTS_TABLE "rate-starts"
 int lii_rate_needs_store_locked(const li_function *function, uint64_t now_ns); /* before the next start */
 li_status lii_rate_store_ahead(li_function *function);              /* the caller holds no lock */
-void lii_rate_restore_starts(li_function *function, lii_json_value row); /* while the engine opens */
 void lii_rates_store_exactly(li_engine *engine);                    /* when the engine is freed */
+
+/* The rest also serves the rates of tenants. */
+enum { LII_STARTS_GROUPS = 64 };
+typedef struct lii_starts_row {
+    char text[32 * (LII_STARTS_GROUPS + 2)];
+    size_t len;
+} lii_starts_row;
+
+int lii_rate_stores_starts(const li_engine *engine);
+int lii_rate_is_stored_ahead(const lii_rate_limit *limit, uint64_t now_ns); /* the store counts a start at this time already */
+size_t lii_rate_count_ahead(uint64_t n, uint64_t period_ms);        /* how many starts of such a rate one write counts ahead */
+void lii_rate_write_row(const li_engine *engine, const lii_rate_limit *limit, size_t n_ahead, lii_starts_row *row);
+/* The same before a start. The caller stores the row, and then sets limit->n_ahead. */
+void lii_rate_begin_ahead_locked(const li_engine *engine, lii_rate_limit *limit, size_t n_ahead, lii_starts_row *row);
+li_status lii_rate_store_row(li_engine *engine, const char *name, const lii_starts_row *row);
+uint64_t lii_rate_count_stored(lii_json_value row);
+void lii_rate_restore_starts(const li_engine *engine, lii_rate_limit *limit, lii_json_value row); /* while the engine opens */
 
 /* ---- shared_limits.c */
 
 int lii_has_shared_rate_locked(const li_function *function);
-li_status lii_shared_limits_take(lii_batch *batch, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases);
-int lii_shared_limits_is_in_time(lii_rate_limit *rate, const lii_counted_start *counted, uint64_t now_ns); /* with engine.lock */
+typedef struct lii_limited_take {
+    uint32_t number;
+    lii_tenant *tenant; /* it is held; may be NULL */
+    uint64_t now_ms;
+    uint64_t until_ms;
+    size_t max;
+    li_lease *leases;
+    size_t n;       /* out */
+    int is_limited; /* out: a limit of the function has held events back */
+} lii_limited_take;
+li_status lii_shared_limits_take(lii_batch *batch, lii_limited_take *take);
+/* Also notes the time since the take in *delay_ms, which engine.lock guards. */
+int lii_shared_limits_is_in_time(uint64_t *delay_ms, const lii_counted_start *counted, uint64_t now_ns);
 void lii_shared_limits_note_unused(li_function *function);          /* an event that the queue has counted has not started */
 void lii_shared_limits_end_attempt(li_invocation *invocation);
 
 /* ---- manage.c */
 
-/* Calls try() with each lane that may hold the event, until it returns something other than LI_E_NOT_FOUND. *state is that of its
- * outcome, or 0. */
-li_status lii_lanes_try(li_engine *engine, const li_id *id, li_status (*try)(lii_lane *lane, const li_id *id, void *user), void *user,
-                        int32_t *state);
 li_status lii_event_missing(const li_id *id, int32_t state, li_error *err); /* LI_E_NOT_FOUND with the reason */
-lii_lane *lii_lane_next(li_function *function, const lii_lane *after); /* in order of qualifier; NULL: none */
-/* Opens the function's lanes that other processes have created since the queue last reported them. */
-li_status lii_lanes_open(li_engine *engine, const char *function, li_error *err);
 /* Waits until the queue has stored the ends of leases. */
 li_status lii_queue_commit(li_engine *engine, li_error *err);
 
 /* ---- inspect.c */
 
-li_status lii_jobs_check_call(li_engine *engine, const char *name, li_error *err); /* name may be NULL */
+/* NAME or NAME@TENANT, in its parts. */
+typedef struct lii_jobs_name {
+    char function[LII_FAILED_FUNCTION_SIZE];
+    li_slice tenant; /* {NULL, 0}: all jobs of the function */
+} lii_jobs_name;
+li_status lii_jobs_check_call(li_engine *engine, const char *name, lii_jobs_name *parts, li_error *err); /* name may be NULL */
 li_function *lii_jobs_function(li_engine *engine, const char *name);
 
 /* ---- hasten.c */
@@ -247,13 +271,11 @@ void lii_deleted_dropped_locked(lii_lane *lane);     /* count an event for the l
 
 /* Whether the queue is shared, and this thread may wait for its database. */
 int lii_queue_may_ask_others(const li_engine *engine);
-/* Finds the lane of an event that another process has sent. header gets what lii_sharing_ops.locate fills in. */
-li_status lii_queue_locate(li_engine *engine, const li_id *id, li_event_header *header, lii_lane **lane);
 void lii_queue_host_init(li_engine *engine);
 void lii_queue_changed(li_engine *engine);                      /* after put, ack, delay, resolve: a driven engine flushes */
 void lii_queue_wake_locked(li_engine *engine, uint32_t lane);   /* the lane of events or records with this number looks at the queue */
 /* Call take_id and extend, and note the result for the health check. The leases have no end. */
-li_status lii_queue_take_id(lii_lane *lane, const li_id *id, li_lease *lease);
+li_status lii_queue_take_id(const lii_lane_ref *in, const li_id *id, li_lease *lease);
 li_status lii_queue_extend(li_engine *engine, uint64_t token);
 
 #endif

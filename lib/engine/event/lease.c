@@ -1,8 +1,6 @@
 /* lease.c - decides what a leased event is, and what its holder may do with it. Lanes, throttles, cancellations, purges,
  * replacements and deletions all take events from the queue, and ask here instead of reading the lease themselves.
  * The main rule is that an event whose outcome is stored never gets a second one (REL-7). */
-#include <stdio.h>
-
 #include "engine/event/event.h"
 
 /* ---- states */
@@ -81,7 +79,7 @@ void lii_ending_of_lease(lii_ending *ending, lii_lane *lane, const li_lease *lea
     ending->trace = lii_tail_seek(lease->tail, lease->header->tail_len, LI_TAIL_TRACE);
     ending->tail = lease->tail;
     if (tenant.len > 0)
-        snprintf(ending->tenant, sizeof ending->tenant, "%.*s", LII_TEXT(tenant));
+        lii_slice_copy(ending->tenant, sizeof ending->tenant, tenant);
 }
 
 /* Fails an event for which no handler has given a response. */
@@ -135,18 +133,19 @@ int lii_lease_end_if_over(lii_lane *lane, const li_lease *lease)
 }
 
 /* The record of a resolved event is left to a worker, because this process may not have its destination. */
-li_status lii_lease_waiting(lii_lane *lane, const li_id *id, li_lease *lease)
+li_status lii_lease_waiting(const lii_lane_ref *in, const li_id *id, li_lease *lease)
 {
-    li_status status = lii_queue_take_id(lane, id, lease);
+    li_status status = lii_queue_take_id(in, id, lease);
 
     if (status != LI_OK || lii_lease_allows(lease, LII_MOVE_DROP))
         return status;
-    lii_lease_give_back(lane, lease);
+    lii_lease_give_back(in->lane, lease);
     return LI_E_STATE;
 }
 
 typedef struct sweep {
     lii_lane *lane;
+    uint32_t number;
     li_status (*remove)(lii_lane *lane, const li_lease *lease);
     uint64_t n_left;
     uint64_t n_removed;
@@ -172,7 +171,7 @@ static li_status sweep_some(sweep *s)
     li_status status = lii_buf_reserve(&s->kept, max * sizeof(lii_lease_end));
 
     if (status == LI_OK)
-        status = lii_queue_take(s->lane->engine, s->lane->number, UINT64_MAX, UINT64_MAX, max, leases, &n);
+        status = lii_queue_take(s->lane->engine, s->number, UINT64_MAX, UINT64_MAX, max, leases, &n);
     if (status != LI_OK)
         return status;
     s->n_left = n > 0 ? s->n_left - n : 0;
@@ -185,10 +184,11 @@ static li_status sweep_some(sweep *s)
     return status;
 }
 
-li_status lii_lane_sweep(lii_lane *lane, uint64_t max, li_status (*remove)(lii_lane *lane, const li_lease *lease),
-                         uint64_t *n_removed)
+li_status lii_lane_sweep(const lii_lane_ref *in, uint64_t max,
+                         li_status (*remove)(lii_lane *lane, const li_lease *lease), uint64_t *n_removed)
 {
-    sweep s = { .lane = lane, .remove = remove, .n_left = max };
+    lii_lane *lane = in->lane;
+    sweep s = { .lane = lane, .number = in->number, .remove = remove, .n_left = max };
     li_status status = LI_OK;
     lii_lease_end kept;
 

@@ -50,12 +50,13 @@ int32_t lii_event_withdrawal(li_engine *engine, const li_event_header *header);
 /* The entrance for a worker that has taken an event. It ends an event that needs no attempt, and then returns 1. */
 int lii_lease_end_if_over(lii_lane *lane, const li_lease *lease);
 /* Like lii_queue_take_id, but an event that has its outcome gives LI_E_STATE, as a running one does. */
-li_status lii_lease_waiting(lii_lane *lane, const li_id *id, li_lease *lease);
+li_status lii_lease_waiting(const lii_lane_ref *in, const li_id *id, li_lease *lease);
 li_status lii_lease_drop(lii_lane *lane, const li_lease *lease, int32_t drop_reason); /* returns the status of the queue's ack */
 void lii_lease_give_back(lii_lane *lane, const li_lease *lease);                      /* unchanged */
 /* Offers up to max waiting events to remove(), whenever they are due, except for those that have their outcome. It returns LI_OK if it
  * has ended the lease, and LI_E_STATE to keep the event. Any other status ends the sweep, after the lease has been ended. */
-li_status lii_lane_sweep(lii_lane *lane, uint64_t max, li_status (*remove)(lii_lane *lane, const li_lease *lease), uint64_t *n_removed);
+li_status lii_lane_sweep(const lii_lane_ref *in, uint64_t max, li_status (*remove)(lii_lane *lane, const li_lease *lease),
+                         uint64_t *n_removed);
 
 /* ---- cancel.c */
 

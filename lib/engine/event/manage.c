@@ -1,47 +1,10 @@
 /* manage.c - single events looked at, listed, cancelled, sent again; a function's events paused, resumed, purged. */
 #include <stdio.h>
 
+#include "base/number.h"
 #include "engine/base/calls.h"
 #include "engine/base/journal.h"
 #include "engine/event/event.h"
-
-static lii_lane *lane_number(li_engine *engine, size_t number, int *is_end)
-{
-    lii_lane *lane = NULL;
-
-    pthread_mutex_lock(&engine->lock);
-    *is_end = number >= engine->locked.lanes.n;
-    if (!*is_end)
-        lane = engine->locked.lanes.by_number[number];
-    pthread_mutex_unlock(&engine->lock);
-    return lane;
-}
-
-/* A shared queue is asked for the lane, because another process may have just created it. */
-li_status lii_lanes_try(li_engine *engine, const li_id *id, li_status (*try)(lii_lane *lane, const li_id *id, void *user),
-                          void *user, int32_t *state)
-{
-    lii_lane *lane = lii_outcome_lane(engine, id, state);
-    li_status status = LI_E_NOT_FOUND;
-    li_event_header header;
-    size_t i;
-    int is_end = 0;
-
-    if (lane)
-        return try(lane, id, user);
-    if (lii_queue_may_ask_others(engine)) {
-        status = lii_queue_locate(engine, id, &header, &lane);
-        return status == LI_OK ? try(lane, id, user) : status;
-    }
-    for (i = 0; status == LI_E_NOT_FOUND; i++) {
-        lane = lane_number(engine, i, &is_end);
-        if (is_end)
-            break;
-        if (lane)
-            status = try(lane, id, user);
-    }
-    return status;
-}
 
 static li_status not_found(const li_id *id, li_error *err)
 {
@@ -71,7 +34,7 @@ static void describe(const lii_lane *lane, const li_event_header *header, int32_
     memcpy(info->function, lane->function->name, sizeof info->function);
     memcpy(info->qualifier, lane->qualifier, sizeof info->qualifier);
     info->accepted_ms = lii_engine_date_of(lane->engine, header->accepted_ms);
-    info->due_ms = lii_engine_date_of(lane->engine, header->due_ms);
+    info->due_ms = lii_engine_date_of(lane->engine, lii_own_due_ms(header->due_ms));
     info->payload_len = header->payload_len;
     info->state = is_leased ? LI_EVENT_RUNNING : LI_EVENT_WAITING;
     info->starts = lii_event_starts(header);
@@ -99,14 +62,14 @@ static int32_t match_id(void *user, const li_event_header *header, int32_t is_le
     return 1;
 }
 
-static li_status find_in(lii_lane *lane, const li_id *id, void *user)
+static li_status find_in(const lii_lane_ref *in, const li_id *id, void *user)
 {
-    li_engine *engine = lane->engine;
+    li_engine *engine = in->lane->engine;
     walk *w = user;
 
     (void)id;
-    w->lane = lane;
-    engine->queue_ops.each(engine->queue, lane->number, match_id, w);
+    w->lane = in->lane;
+    engine->queue_ops.each(engine->queue, in->number, match_id, w);
     return w->n == 1 ? LI_OK : LI_E_NOT_FOUND;
 }
 
@@ -150,33 +113,28 @@ static int32_t page_on(void *user, const li_event_header *header, int32_t is_lea
     return w->n == w->max;
 }
 
-lii_lane *lii_lane_next(li_function *function, const lii_lane *after)
-{
-    lii_lane *lane, *next = NULL;
-
-    pthread_mutex_lock(&function->engine->lock);
-    for (lane = function->locked.lanes; lane; lane = lane->next)
-        if ((!after || strcmp(lane->qualifier, after->qualifier) > 0) &&
-            (!next || strcmp(lane->qualifier, next->qualifier) < 0))
-            next = lane;
-    pthread_mutex_unlock(&function->engine->lock);
-    return next;
-}
-
 /* Is a lane meant by a name with that qualifier? Without one all are. */
 static int is_meant(const lii_target_ref *target, const lii_lane *lane)
 {
     return target->qualifier[0] == '\0' || strcmp(target->qualifier, lane->qualifier) == 0;
 }
 
-li_status lii_lanes_open(li_engine *engine, const char *function, li_error *err)
+/* Cuts @TENANT off the name, and checks it. */
+static li_status begin_walk(li_slice *name, lii_lane_walk *lanes, li_error *err)
 {
-    li_status status;
+    *lanes = (lii_lane_walk){ .tenant = lii_name_cut_tenant(name) };
+    return lii_tenant_check_text(lanes->tenant, err);
+}
 
-    if (!lii_queue_may_ask_others(engine))
-        return LI_OK;
-    status = engine->sharing.ops->open_lanes(engine->sharing.self, function);
-    return status == LI_OK ? LI_OK : lii_failed(err, status);
+static li_status open_walk(li_function *function, lii_lane_walk *lanes, li_error *err)
+{
+    char name[LI_QUEUE_LANE_MAX + 1];
+
+    lanes->function = function;
+    if (!lanes->tenant.ptr)
+        return lii_lanes_open(function->engine, function->name, err);
+    snprintf(name, sizeof name, "%s@%.*s", function->name, (int)lanes->tenant.len, lanes->tenant.ptr);
+    return lii_lanes_open(function->engine, name, err);
 }
 
 li_status li_event_each(li_engine *engine, const char *name, size_t name_len, const char *qualifier, size_t qualifier_len,
@@ -184,33 +142,37 @@ li_status li_event_each(li_engine *engine, const char *name, size_t name_len, co
                         li_error *err)
 {
     walk w = { NULL, NULL, NULL, 0, max < LI_EVENT_PAGE ? max : LI_EVENT_PAGE, skip };
+    li_slice plain = lii_slice(name, name_len);
     lii_target_ref target;
-    lii_lane *lane;
+    lii_lane_walk lanes;
     li_status status;
     size_t i;
 
     if (!engine || !each)
         return lii_is_null(err, "engine or each");
-    status = lii_function_find_current(engine, name, name_len, lii_slice(qualifier, qualifier_len), &target, err);
+    status = begin_walk(&plain, &lanes, err);
+    if (status == LI_OK)
+        status = lii_function_find_current(engine, plain.ptr, plain.len, lii_slice(qualifier, qualifier_len), &target, err);
     if (status == LI_OK && !engine->queue_ops.each)
         status = cannot("list events", err);
     if (status == LI_OK && w.max > 0)
-        status = lii_lanes_open(engine, target.function->name, err);
+        status = open_walk(target.function, &lanes, err);
     if (status != LI_OK || w.max == 0)
         return status;
     lii_dated_refresh(engine);
     w.infos = lii_alloc(&engine->allocator, w.max * sizeof *w.infos);
     if (!w.infos)
         return lii_no_memory(err, "a list of events");
-    for (lane = lii_lane_next(target.function, NULL); lane && w.n < w.max; lane = lii_lane_next(target.function, lane)) {
-        w.lane = lane;
-        if (is_meant(&target, lane))
-            engine->queue_ops.each(engine->queue, lane->number, page_on, &w);
+    while (w.n < w.max && lii_lane_walk_next(&lanes)) {
+        w.lane = lanes.at.lane;
+        if (is_meant(&target, w.lane))
+            engine->queue_ops.each(engine->queue, lanes.at.number, page_on, &w);
     }
-    for (i = 0; i < w.n; i++)
+    lii_lane_ref_close(&lanes.at);
+    for (i = 0; i < w.n && lanes.status == LI_OK; i++)
         each(user, &w.infos[i]);
     lii_free(&engine->allocator, w.infos);
-    return LI_OK;
+    return lanes.status == LI_OK ? LI_OK : lii_failed(err, lanes.status);
 }
 
 typedef struct ids {
@@ -230,13 +192,14 @@ static int32_t take_id(void *user, const li_event_header *header, int32_t is_lea
 void lii_event_ids(li_engine *engine, const char *name, void (*take)(void *user, const li_id *id), void *user)
 {
     ids i = { take, user };
+    lii_lane_walk lanes = { .is_local = 1 };
     lii_target_ref target;
-    lii_lane *lane;
 
     if (!engine->queue_ops.each || lii_function_find(engine, name, LI_Z, lii_slice(NULL, 0), &target, NULL) != LI_OK)
         return;
-    for (lane = lii_lane_next(target.function, NULL); lane; lane = lii_lane_next(target.function, lane))
-        engine->queue_ops.each(engine->queue, lane->number, take_id, &i);
+    lanes.function = target.function;
+    while (lii_lane_walk_next(&lanes))
+        engine->queue_ops.each(engine->queue, lanes.at.number, take_id, &i);
 }
 
 /* ---- cancelling, sending again */
@@ -246,12 +209,12 @@ typedef struct leased {
     li_lease lease;
 } leased;
 
-static li_status lease_waiting_in(lii_lane *lane, const li_id *id, void *user)
+static li_status lease_waiting_in(const lii_lane_ref *in, const li_id *id, void *user)
 {
     leased *found = user;
 
-    found->lane = lane;
-    return lii_lease_waiting(lane, id, &found->lease);
+    found->lane = in->lane;
+    return lii_lease_waiting(in, id, &found->lease);
 }
 
 /* A queue commits acknowledgements in its own time. A caller who is told that an event is gone must not see it again after a crash. */
@@ -320,26 +283,28 @@ static int32_t go_before(void *user, const li_event_header *header, int32_t is_l
     return !is_leased;
 }
 
+/* A job that waits for an earlier one with its order key goes on waiting. */
 li_status li_job_run_now(li_engine *engine, const li_id *id, li_error *err)
 {
     leased found = { 0 };
     li_status status = lease_by_id(engine, id, &found, err);
     lii_lease_end end = { .lane = found.lane, .token = found.lease.token };
+    uint64_t due_ms;
 
     if (status != LI_OK)
         return status;
     end.header = *found.lease.header;
-    if (end.header.due_ms > lii_engine_steady_ms(engine))
-        end.header.due_ms = lii_engine_steady_ms(engine);
+    due_ms = lii_min(lii_own_due_ms(end.header.due_ms), lii_engine_steady_ms(engine));
     if (engine->queue_ops.each)
-        engine->queue_ops.each(engine->queue, end.lane->number, go_before, &end.header.due_ms);
+        engine->queue_ops.each(engine->queue, end.header.lane, go_before, &due_ms);
+    lii_set_own_due(&end.header, due_ms);
     lii_dated_pin(&end.header);
     status = lii_lease_settle(engine, &end);
     if (status != LI_OK)
         return lii_error(err, LI_E_UNKNOWN, LI_DETAIL_NONE, NULL, "the queue could not store the job's new time: %s; the engine tries again",
                          li_strerror(status));
     status = lii_queue_commit(engine, err);
-    lii_lane_arm_again(end.lane, LI_OK, end.header.due_ms);
+    lii_lane_wake(end.lane, end.header.lane, end.header.due_ms);
     return status;
 }
 
@@ -353,16 +318,17 @@ static int has_unsettled_leases(li_engine *engine)
     return has_some;
 }
 
-static li_status move_in(lii_lane *lane, const li_id *id, void *due_ms)
+static li_status move_in(const lii_lane_ref *in, const li_id *id, void *due_ms)
 {
     li_event_header header;
     li_lease lease;
-    li_status status = lii_queue_take_id(lane, id, &lease);
+    li_status status = lii_queue_take_id(in, id, &lease);
 
     if (status != LI_OK)
         return status;
     header = *lease.header;
-    lii_attempt_later(lane, lease.token, &header, *(const uint64_t *)due_ms);
+    lii_set_own_due(&header, *(const uint64_t *)due_ms);
+    lii_attempt_later(in->lane, lease.token, &header, header.due_ms);
     return LI_OK;
 }
 
@@ -415,15 +381,16 @@ static li_status purge_one(lii_lane *lane, const li_lease *lease)
 
 /* Drops at most as many events as the lane has now, so that a fast sender cannot keep the purge going. The usual count of a shared queue may
  * be some seconds old. Returns LI_E_UNKNOWN if the queue could not remove some of them; those are removed later. */
-static li_status purge_lane(lii_lane *lane, uint64_t *n_purged)
+static li_status purge_lane(const lii_lane_ref *in, uint64_t *n_purged)
 {
-    li_engine *engine = lane->engine;
+    li_engine *engine = in->lane->engine;
+    li_queue_stats stats = { sizeof stats, 0, 0, 0, UINT64_MAX };
     li_status status = LI_OK;
-    uint64_t left = lii_lane_counts(lane).pending;
 
+    engine->queue_ops.stats(engine->queue, in->number, &stats);
     if (lii_queue_may_ask_others(engine))
-        status = engine->sharing.ops->count_lane(engine->sharing.self, lane->number, &left);
-    return status == LI_OK ? lii_lane_sweep(lane, left, purge_one, n_purged) : status;
+        status = engine->sharing.ops->count_lane(engine->sharing.self, in->number, &stats.pending);
+    return status == LI_OK ? lii_lane_sweep(in, stats.pending, purge_one, n_purged) : status;
 }
 
 /* Finds a function or an alias that a template has dropped, by its plain name. Returns 0 if there is none. */
@@ -443,23 +410,29 @@ static int find_undeployed(li_engine *engine, li_slice name, li_slice qualifier,
 li_status li_function_purge(li_engine *engine, const char *name, size_t name_len, const char *qualifier,
                             size_t qualifier_len, uint64_t *n_purged, li_error *err)
 {
+    li_slice plain = lii_slice(name, name_len);
     lii_target_ref target;
+    lii_lane_walk lanes;
     uint64_t n = 0;
-    lii_lane *lane;
     li_status status;
 
     if (!engine)
         return lii_is_null(err, "engine");
-    status = lii_function_find_current(engine, name, name_len, lii_slice(qualifier, qualifier_len), &target, err);
-    if (status == LI_E_NOT_FOUND && find_undeployed(engine, lii_slice(name, name_len), lii_slice(qualifier, qualifier_len), &target))
+    status = begin_walk(&plain, &lanes, err);
+    if (status == LI_OK)
+        status = lii_function_find_current(engine, plain.ptr, plain.len, lii_slice(qualifier, qualifier_len), &target, err);
+    if (status == LI_E_NOT_FOUND && find_undeployed(engine, plain, lii_slice(qualifier, qualifier_len), &target))
         status = LI_OK;
     if (status == LI_OK)
-        status = lii_lanes_open(engine, target.function->name, err);
+        status = open_walk(target.function, &lanes, err);
     if (status != LI_OK)
         return status;
-    for (lane = lii_lane_next(target.function, NULL); lane && status == LI_OK; lane = lii_lane_next(target.function, lane))
-        if (is_meant(&target, lane))
-            status = purge_lane(lane, &n);
+    while (status == LI_OK && lii_lane_walk_next(&lanes))
+        if (is_meant(&target, lanes.at.lane))
+            status = purge_lane(&lanes.at, &n);
+    lii_lane_ref_close(&lanes.at);
+    if (status == LI_OK)
+        status = lanes.status;
     if (n_purged)
         *n_purged = n;
     if (n > 0)

@@ -11,7 +11,7 @@
 struct lii_outcome_entry {
     li_outcome outcome;
     li_id id;
-    lii_lane *lane;
+    lii_outcome_place place;
     uint64_t queued_ms;          /* accepted_ms of its header, by which a shared queue finds it */
     char *payload;               /* of a failed event, for a redrive, followed by its tenant ID as a string; NULL: not kept */
     size_t payload_len;
@@ -183,24 +183,26 @@ static LII_COLD int ring_ready_locked(li_engine *engine)
     return engine->outcomes.n_ring > 0;
 }
 
-void lii_outcome_accepted(li_engine *engine, const li_id *ids, lii_lane *const *lanes, size_t n, uint64_t accepted_ms)
+void lii_outcome_accepted(li_engine *engine, const li_queue_event *events, lii_lane *const *lanes, size_t n)
 {
+    uint64_t n_forgotten = atomic_load(&engine->n_forgotten_lanes);
     size_t i;
 
     if (LII_CONFIG(engine, outcomes) == 0)
         return;
     pthread_mutex_lock(&engine->outcomes.lock);
     for (i = 0; i < n && ring_ready_locked(engine); i++) {
+        const li_event_header *header = &events[i].header;
         lii_outcome_entry *entry = next_entry(engine);
 
-        entry->id = ids[i];
+        entry->id = header->id;
         if (!enter(engine, entry))
             continue;
-        entry->lane = lanes[i];
-        entry->queued_ms = accepted_ms;
+        entry->place = (lii_outcome_place){ lanes[i], header->lane, n_forgotten };
+        entry->queued_ms = header->accepted_ms;
         entry->outcome.size = sizeof entry->outcome;
         entry->outcome.state = LI_EVENT_WAITING;
-        entry->outcome.accepted_ms = lii_engine_date_of(engine, accepted_ms);
+        entry->outcome.accepted_ms = lii_engine_date_of(engine, header->accepted_ms);
     }
     pthread_mutex_unlock(&engine->outcomes.lock);
 }
@@ -342,7 +344,7 @@ LII_COLD int32_t lii_outcome_recover(void *lane, const li_event_header *header, 
     }
     if (lii_event_state(of->engine, &header->id) == LI_EVENT_WAITING)     /* it was sent here while a shared queue listed the lane */
         return 0;
-    lii_outcome_accepted(of->engine, &header->id, &of, 1, header->accepted_ms);
+    lii_outcome_accepted(of->engine, &(li_queue_event){ .header = *header }, &of, 1);
     pthread_mutex_lock(&of->engine->outcomes.lock);
     entry = find_locked(of->engine, &header->id);
     if (entry)
@@ -419,41 +421,48 @@ static int is_withdrawn(int32_t drop_reason)
     return drop_reason == LI_DROP_CANCELLED || drop_reason == LI_DROP_PURGED || drop_reason == LI_DROP_REPLACED;
 }
 
-/* The oldest go until there is room; what is larger than all room is not kept. Without memory neither: an event's end needs
- * none. */
+/* The oldest payloads go until there is room. A payload is not kept if it is larger than all room, or if memory runs out. Nor is
+ * that of a job with an order key, because its redrive would have none. */
 LII_COLD void lii_outcome_keep(li_engine *engine, const lii_ending *e)
 {
     uint64_t room = (uint64_t)LII_CONFIG(engine, outcome_payload_bytes);
+    char of_lane[LI_TENANT_MAX + 1];
     lii_outcome_entry *entry;
+    const char *tenant;
     char *payload;
 
     if (LII_CONFIG(engine, outcomes) == 0 || room < e->payload_len || lii_failed_is_kept(engine, e))
         return;
+    if (e->tail && lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_ORDER_KEY).len > 0)
+        return;
+    lii_tenant_of_number(engine, e->header.lane, of_lane);
+    tenant = of_lane[0] ? of_lane : e->tenant;
     pthread_mutex_lock(&engine->outcomes.lock);
     entry = find_locked(engine, &e->header.id);
-    payload = entry && !entry->payload ? lii_alloc(&engine->allocator, e->payload_len + strlen(e->tenant) + 1) : NULL;
+    payload = entry && !entry->payload ? lii_alloc(&engine->allocator, e->payload_len + strlen(tenant) + 1) : NULL;
     if (payload) {
         while (engine->outcomes.kept_first && engine->outcomes.kept_bytes > room - e->payload_len)
             lii_free(&engine->allocator, payload_out(engine, engine->outcomes.kept_first));
         if (e->payload_len > 0)
             memcpy(payload, e->payload, e->payload_len);
-        memcpy(payload + e->payload_len, e->tenant, strlen(e->tenant) + 1);
+        memcpy(payload + e->payload_len, tenant, strlen(tenant) + 1);
         payload_in(engine, entry, payload, e->payload_len);
     }
     pthread_mutex_unlock(&engine->outcomes.lock);
 }
 
-LII_COLD lii_lane *lii_outcome_lane(li_engine *engine, const li_id *id, int32_t *state)
+LII_COLD lii_outcome_place lii_outcome_find(li_engine *engine, const li_id *id, int32_t *state)
 {
+    lii_outcome_place place = { NULL, 0, 0 };
     lii_outcome_entry *entry;
-    lii_lane *lane;
 
     pthread_mutex_lock(&engine->outcomes.lock);
     entry = find_locked(engine, id);
-    lane = entry ? entry->lane : NULL;
+    if (entry)
+        place = entry->place;
     *state = entry ? entry->outcome.state : 0;
     pthread_mutex_unlock(&engine->outcomes.lock);
-    return lane;
+    return place;
 }
 
 static LII_COLD li_status why_not(const li_id *id, const lii_outcome_entry *entry, li_error *err)
@@ -484,7 +493,7 @@ LII_COLD li_status lii_outcome_payload_take(li_engine *engine, const li_id *id, 
     pthread_mutex_lock(&engine->outcomes.lock);
     entry = find_locked(engine, id);
     if (entry && entry->payload && entry->outcome.state > LI_EVENT_SUCCEEDED) {
-        *lane = entry->lane;
+        *lane = entry->place.lane;
         *len = entry->payload_len;
         *payload = payload_out(engine, entry);
     } else {
@@ -532,7 +541,7 @@ LII_COLD int32_t lii_event_state(li_engine *engine, const li_id *id)
 {
     int32_t state;
 
-    lii_outcome_lane(engine, id, &state);
+    lii_outcome_find(engine, id, &state);
     return state;
 }
 
@@ -554,10 +563,32 @@ static void wake_loop_soon(li_engine *engine)
     pthread_mutex_unlock(&engine->lock);
 }
 
-/* Another process may have taken an event that waits as far as this one knows. While the database is down, it still counts as waiting. */
-static li_status ask_shared_queue(li_engine *engine, const lii_lane *lane, const li_id *id, uint64_t queued_ms, li_outcome *outcome)
+typedef struct shared_search {
+    uint64_t queued_ms;
+    li_outcome *outcome;
+    int was_asked;
+} shared_search;
+
+static li_status find_shared(const lii_lane_ref *in, const li_id *id, void *user)
 {
-    if (engine->sharing.ops->find(engine->sharing.self, lane->number, id, queued_ms, outcome) == LI_E_NOT_FOUND)
+    const lii_sharing *sharing = &in->lane->engine->sharing;
+    shared_search *search = user;
+
+    search->was_asked = 1;
+    return sharing->ops->find(sharing->self, in->number, id, search->queued_ms, search->outcome);
+}
+
+/* Another process may have taken an event that waits as far as this one knows. While the database is down, it still counts as waiting.
+ * If its tenant's lane was forgotten and the event has ended, any lane can tell how. */
+static li_status ask_shared_queue(li_engine *engine, lii_lane *lane, const li_id *id, uint64_t queued_ms, li_outcome *outcome)
+{
+    shared_search search = { queued_ms, outcome, 0 };
+    int32_t state;
+    li_status status = lii_lanes_try(engine, id, find_shared, &search, &state);
+
+    if (status == LI_E_NOT_FOUND && !search.was_asked)
+        status = find_shared(&(lii_lane_ref){ lane, NULL, lane->number }, id, &search);
+    if (status == LI_E_NOT_FOUND)
         return LI_E_NOT_FOUND;
     if (outcome->state < LI_EVENT_SUCCEEDED)
         wake_loop_soon(engine);
@@ -568,7 +599,7 @@ static li_status ask_shared_queue(li_engine *engine, const lii_lane *lane, const
 
 LII_COLD li_status li_event_outcome(li_engine *engine, const li_id *id, li_outcome *outcome)
 {
-    const lii_lane *waits_in = NULL;
+    lii_lane *waits_in = NULL;
     uint64_t queued_ms = 0;
     lii_outcome_entry *entry;
     li_outcome found;
@@ -586,7 +617,7 @@ LII_COLD li_status li_event_outcome(li_engine *engine, const li_id *id, li_outco
         found = entry->outcome;
         queued_ms = entry->queued_ms;
         if (found.state == LI_EVENT_WAITING)
-            waits_in = entry->lane;
+            waits_in = entry->place.lane;
         if (found.record) {
             found.record = lii_copy_text(&lii_malloc_allocator, entry->outcome.record, entry->outcome.record_len);
             if (!found.record)
@@ -689,6 +720,8 @@ static void report(const lii_lease_end *end, li_status removed, const char *reco
         lii_lease_lost(lane, &end->header);
         return;
     }
+    if (end->header.tail_len > 0)
+        lii_order_end(engine, &end->header.id);
     lii_outcome_counted(engine, state, 1);
     lii_queue_changed(engine);
     lii_outcome_ended(engine, &end->header, state, end->outcome.condition, end->outcome.drop_reason, now_ms, record, record_len);
@@ -751,7 +784,7 @@ LII_COLD li_status lii_outcome_final(li_engine *engine, const lii_ending *e, int
     else
         keep_record(engine, &end.header.id, record, record_len);
     if (has_successor)
-        lii_successor_release(end.lane, &successor);
+        lii_successor_release(&(lii_lane_ref){ end.lane, NULL, end.header.lane }, &successor);
     return status;
 }
 

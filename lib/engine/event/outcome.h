@@ -83,9 +83,9 @@ typedef struct lii_failed_position {
     char key[LI_ID_TEXT_SIZE];
 } lii_failed_position;
 /* These do what the store's methods count_failed and list_failed do, also if it lacks them. The first may then report a function
- * several times. The second adds a lii_failed_position for each event. */
-li_status lii_failed_count(li_engine *engine, void (*each)(void *user, li_slice function, uint64_t n), void *user);
-li_status lii_failed_page(li_engine *engine, const char *function, const lii_failed_position *before, size_t max, lii_buf *positions);
+ * several times. The second adds a lii_failed_position for each event. With a tenant, both read all failed events. */
+li_status lii_failed_count(li_engine *engine, li_slice tenant, void (*each)(void *user, li_slice function, uint64_t n), void *user);
+li_status lii_failed_page(li_engine *engine, const lii_jobs_name *name, const lii_failed_position *before, size_t max, lii_buf *positions);
 li_status lii_failed_cannot_read(li_status status, const char *key, li_error *err); /* describes an error of lii_failed_read */
 /* redrive.c. If the event is not stored, this fails with the error `otherwise`. */
 li_status lii_failed_redrive(li_engine *engine, const li_id *id, const li_error *otherwise, li_id *new_id, li_error *err);
@@ -127,8 +127,7 @@ uint64_t lii_deliveries_held_locked(li_engine *engine); /* the number of those e
 
 /* ---- outcome.c */
 
-void lii_outcome_accepted(li_engine *engine, const li_id *ids, lii_lane *const *lanes, size_t n,
-                          uint64_t accepted_ms); /* remembered before the put */
+void lii_outcome_accepted(li_engine *engine, const li_queue_event *events, lii_lane *const *lanes, size_t n); /* before the put */
 void lii_outcome_started(const li_invocation *invocation, uint64_t start_ms);
 void lii_outcome_throttled(li_engine *engine, const li_id *id);
 void lii_outcome_attempt_end(li_engine *engine, const li_event_header *header, uint64_t end_ms, int32_t status_code,
@@ -142,7 +141,13 @@ li_status lii_outcome_final(li_engine *engine, const lii_ending *ending, int32_t
 li_status lii_event_drop(lii_lane *lane, const li_event_header *header, uint64_t token, int32_t drop_reason);
 void lii_outcome_counted(li_engine *engine, int32_t state, uint64_t n);
 void lii_outcome_forget(li_engine *engine, const li_id *id);
-lii_lane *lii_outcome_lane(li_engine *engine, const li_id *id, int32_t *state); /* and its state; NULL: nothing is remembered */
+/* Where an event was put. */
+typedef struct lii_outcome_place {
+    lii_lane *lane;       /* NULL: nothing is remembered */
+    uint32_t number;      /* of its lane in the queue, which may be a tenant's */
+    uint64_t n_forgotten; /* engine.n_forgotten_lanes at that time */
+} lii_outcome_place;
+lii_outcome_place lii_outcome_find(li_engine *engine, const li_id *id, int32_t *state); /* *state is 0 if nothing is remembered */
 void lii_outcome_keep(li_engine *engine, const lii_ending *ending); /* the payload of a failed event, for a redrive */
 /* Take a kept payload, once. The tenant ID follows it as a string. LI_E_NOT_FOUND, or LI_E_STATE with its detail. The caller frees it, or gives it back. */
 li_status lii_outcome_payload_take(li_engine *engine, const li_id *id, lii_lane **lane, char **payload, size_t *len,

@@ -109,7 +109,7 @@ LII_COLD void lii_lane_warn_if_parked(lii_lane *lane)
     if (why)
         name_handler(awaited_code_locked(lane, code), handler, sizeof handler);
     pthread_mutex_unlock(&engine->lock);
-    if (!why || lii_call_next_due(engine, lane->number) == UINT64_MAX || atomic_exchange(&lane->has_warned_parked, 1))
+    if (!why || lii_lane_confirm_due(lane) == UINT64_MAX || atomic_exchange(&lane->has_warned_parked, 1))
         return;
     lii_journal(engine, LI_STEP_ENGINE, NULL, lane->name, 0, why);
     lii_log(engine->logger, LI_LOG_WARN, "%s: %s%s", lane->name, why, handler);

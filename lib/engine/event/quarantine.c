@@ -12,7 +12,7 @@
 typedef struct restored_row {
     li_event_header header;
     lii_quarantined_kind kind;
-    char lane[sizeof((lii_lane *)0)->name];
+    char lane[LI_QUEUE_LANE_MAX + 1];
     char key[LI_ID_TEXT_SIZE];
     lii_buf data; /* a job's row in failed-payload, or a record's payload and tail */
     lii_buf row;  /* a job's row in failed */
@@ -42,25 +42,29 @@ static li_status encode_restored_job(li_engine *engine, const lii_quarantined *f
 {
     const li_event_header *header = &from->event.header;
     const char *tail = from->event.tail;
-    const char *colon = strchr(to->lane, ':');
+    const lii_failed_input input = { .payload = lii_piece(from->event.payload, header->payload_len),
+                                     .tenant = lii_tail_seek(tail, header->tail_len, LI_TAIL_TENANT),
+                                     .unique_key = lii_tail_seek(tail, header->tail_len, LI_TAIL_UNIQUE_KEY),
+                                     .order_key = lii_tail_seek(tail, header->tail_len, LI_TAIL_ORDER_KEY) };
+    const lii_lane_name name = lii_lane_name_split(to->lane);
+    uint64_t due_ms = lii_own_due_ms(header->due_ms);
     lii_failed_row row = { .error_type = LII_RESTORED_TYPE,
                            .error_message = "the job was restored from the quarantine",
                            .condition = LI_CONDITION_RETRIES_EXHAUSTED };
 
-    snprintf(row.function, sizeof row.function, "%.*s", (int)strcspn(to->lane, ":"), to->lane);
-    snprintf(row.qualifier, sizeof row.qualifier, "%.128s", colon ? colon + 1 : "");
+    lii_slice_copy(row.function, sizeof row.function, name.function);
+    lii_slice_copy(row.qualifier, sizeof row.qualifier, name.qualifier);
+    lii_slice_copy(row.tenant, sizeof row.tenant, name.tenant);
     row.accepted_ms = lii_engine_date_of(engine, header->accepted_ms);
     row.failed_ms = li_engine_now_ms(engine);
     row.payload_len = header->payload_len;
-    if (header->due_ms > lii_engine_steady_ms(engine))
-        row.not_before_ms = lii_engine_date_of(engine, header->due_ms);
+    if (due_ms > lii_engine_steady_ms(engine))
+        row.not_before_ms = lii_engine_date_of(engine, due_ms);
     if (!lii_failed_origin_find(tail, header->tail_len, &row.origin))
         row.origin = (lii_failed_origin){ row.accepted_ms, from->row };
     if (lii_failed_row_write(&row, &to->row) != LI_OK)
         return to->row.status;
-    return lii_failed_input_write(lii_piece(from->event.payload, header->payload_len),
-                                  lii_tail_seek(tail, header->tail_len, LI_TAIL_TENANT),
-                                  lii_tail_seek(tail, header->tail_len, LI_TAIL_UNIQUE_KEY), &to->data);
+    return lii_failed_input_write(&input, &to->data);
 }
 
 static lii_quarantined_kind kind_of_row(const restored_row *row)
@@ -76,7 +80,7 @@ static void copy_if_chosen(void *user, const lii_quarantined *from)
     restored_row *to = &r->rows[r->n];
 
     to->header = from->event.header;
-    snprintf(to->lane, sizeof to->lane, "%.*s", LII_TEXT(from->lane));
+    lii_slice_copy(to->lane, sizeof to->lane, from->lane);
     to->kind = kind_of_row(to);
     if (!r->choose(r->user, from, to->kind) || !from->is_intact || r->status != LI_OK)
         return;

@@ -16,7 +16,11 @@ static uint64_t queue_now_ms(void *engine)
 
 void lii_queue_wake_locked(li_engine *engine, uint32_t number)
 {
-    if (number < engine->locked.lanes.n && engine->locked.lanes.by_number[number])
+    const lii_tenant_lane *tenant_lane = lii_tenant_lane_of_locked(engine, number);
+
+    if (tenant_lane)
+        lii_lane_wake_locked(tenant_lane->lane, number, lii_engine_steady_ms(engine));
+    else if (number < engine->locked.lanes.n && engine->locked.lanes.by_number[number])
         lii_lane_arm_locked(engine->locked.lanes.by_number[number], lii_now_ns(engine));
     else
         lii_undelivered_wake_locked(engine, number);
@@ -71,8 +75,10 @@ static void queue_note(void *user, int32_t what, const li_id *id, const char *la
         lii_log(engine->logger, engine->is_open || what == LI_QUEUE_NOTE_WARNING ? LI_LOG_WARN : LI_LOG_INFO, "queue: %s", why);
         return;
     }
-    if (id)
+    if (id) {
         lii_unique_key_release(engine, id);
+        lii_order_end(engine, id);
+    }
     if (!engine->is_open)
         lii_outcome_counted(engine, LI_EVENT_WAITING, 1);
     lii_outcome_counted(engine, LI_EVENT_DROPPED, 1);
@@ -161,18 +167,6 @@ LII_COLD int lii_queue_may_ask_others(const li_engine *engine)
     return engine->sharing.ops && !lii_is_telling(engine);
 }
 
-LII_COLD li_status lii_queue_locate(li_engine *engine, const li_id *id, li_event_header *header, lii_lane **lane)
-{
-    li_status status = engine->sharing.ops->locate(engine->sharing.self, id, header);
-
-    if (status != LI_OK)
-        return status;
-    pthread_mutex_lock(&engine->lock);
-    *lane = header->lane < engine->locked.lanes.n ? engine->locked.lanes.by_number[header->lane] : NULL;
-    pthread_mutex_unlock(&engine->lock);
-    return *lane ? LI_OK : LI_E_NOT_FOUND;
-}
-
 static void queue_needs_flush(void *engine)
 {
     lii_queue_changed(engine);
@@ -209,6 +203,7 @@ void lii_queue_host_init(li_engine *engine)
     host->key = lii_key_restore;
     host->keys_since = queue_keys_since;
     host->unique_key = lii_unique_key_restore;
+    host->order_key = lii_order_restore;
     engine->sharing.needs_flush = queue_needs_flush;
     engine->sharing.read_failed = queue_read_failed;
     engine->flush.run = flush_run;
@@ -230,10 +225,10 @@ void lii_queue_changed(li_engine *engine)
     pthread_mutex_unlock(&engine->lock);
 }
 
-LII_COLD li_status lii_queue_take_id(lii_lane *lane, const li_id *id, li_lease *lease)
+LII_COLD li_status lii_queue_take_id(const lii_lane_ref *in, const li_id *id, li_lease *lease)
 {
-    li_engine *engine = lane->engine;
-    li_status status = lii_call_take_id(engine, lane->number, id, UINT64_MAX, lease);
+    li_engine *engine = in->lane->engine;
+    li_status status = lii_call_take_id(engine, in->number, id, UINT64_MAX, lease);
 
     return lii_outage_note_response(&engine->outages.queue, LII_METHOD_TAKE_ID, status);
 }

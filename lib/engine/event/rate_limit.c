@@ -16,13 +16,24 @@ void lii_rate_add_start(lii_rate_limit *limit, int64_t start_ns)
     limit->oldest = (limit->oldest + 1) % limit->n;
 }
 
+uint64_t lii_rate_free_ns(const lii_rate_limit *limit, size_t back, uint64_t period_ms)
+{
+    int64_t start_ns = lii_rate_get_start(limit, back);
+    int64_t period_ns = (int64_t)(period_ms * LI_MS_NS);
+
+    return start_ns <= -period_ns ? 0 : (uint64_t)(start_ns + period_ns);
+}
+
+void lii_rate_copy_starts(lii_rate_limit *to, const lii_rate_limit *from)
+{
+    for (size_t back = to->n; back > 0; back--)
+        lii_rate_add_start(to, lii_rate_get_start(from, back));
+}
+
 /* When the start that is so many places after the oldest leaves the period. */
 static uint64_t free_ns(const lii_rate_limit *limit, size_t places)
 {
-    int64_t start_ns = lii_rate_get_start(limit, limit->n - places);
-    int64_t period_ns = (int64_t)(limit->period_ms * LI_MS_NS);
-
-    return start_ns <= -period_ns ? 0 : (uint64_t)(start_ns + period_ns);
+    return lii_rate_free_ns(limit, limit->n - places, limit->period_ms);
 }
 
 size_t lii_rate_allows_locked(const li_function *function, uint64_t now_ns, size_t max, uint64_t *at_ns)
@@ -50,7 +61,7 @@ static int count_start_locked(li_function *function, const lii_counted_start *co
         return 1;
     if (free_ns(limit, 0) > now_ns)
         return 0;
-    if (counted->latest_ns != 0 && !lii_shared_limits_is_in_time(limit, counted, now_ns))
+    if (counted->latest_ns != 0 && !lii_shared_limits_is_in_time(&limit->delay_ms, counted, now_ns))
         return 0;
     lii_rate_add_start(limit, (int64_t)now_ns);
     if (limit->n_ahead > 0)
@@ -80,7 +91,7 @@ static void await_store_locked(lii_lane *lane)
 }
 
 /* After a write, the start needs only a place among those that it has stored, however long the disk has taken. */
-int lii_rate_admit(lii_lane *lane, lii_counted_start *counted)
+int lii_rate_admit(lii_lane *lane, const lii_counted_start *counted)
 {
     li_function *function = lane->function;
     li_engine *engine = lane->engine;
@@ -101,8 +112,6 @@ int lii_rate_admit(lii_lane *lane, lii_counted_start *counted)
         await_store_locked(lane);
     is_allowed = status == LI_OK && count_start_locked(function, counted);
     pthread_mutex_unlock(&engine->lock);
-    if (is_allowed)
-        counted->latest_ns = 0;
     return is_allowed;
 }
 
@@ -134,8 +143,8 @@ void lii_rate_limit_give_locked(li_function *function, lii_rate_limit *limit)
 {
     lii_rate_limit *old = function->locked.rate_limit;
 
-    for (size_t back = limit && old ? limit->n : 0; back > 0; back--)
-        lii_rate_add_start(limit, lii_rate_get_start(old, back));
+    if (limit && old)
+        lii_rate_copy_starts(limit, old);
     function->locked.rate_limit = limit;
     atomic_store(&function->has_rate_limit, limit != NULL);
     lii_rate_changed_locked(function);

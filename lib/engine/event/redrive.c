@@ -18,6 +18,7 @@ typedef struct redrive_item {
     lii_redrive *result;
     size_t n_queued;
     int has_unique_key;
+    int has_order_key;
 } redrive_item;
 
 static void redrive_accepted(void *user, li_status status, const li_id *id)
@@ -49,13 +50,13 @@ static void await_redrives(redrive_batch *batch)
 }
 
 /* The events of a batch share their commits. One that is refused at once is sent alone, which waits for a busy key. So
- * is one with a unique key if the queue is shared, because such a queue may sort a commit by key. */
+ * is one with a unique key or an order key if the queue is shared, because such a queue may sort a commit by key. */
 static void submit_redrive(redrive_item *item, const li_event_request *request)
 {
     redrive_batch *batch = item->batch;
     li_engine *engine = batch->engine;
     lii_redrive *result = item->result;
-    int is_alone = item->has_unique_key && (engine->queue_ops.caps & LI_QUEUE_SHARED);
+    int is_alone = (item->has_unique_key || item->has_order_key) && (engine->queue_ops.caps & LI_QUEUE_SHARED);
 
     if (!is_alone &&
         lii_accept_batch(engine, request, 1, NULL, &item->n_queued, redrive_accepted, item, NULL) == LI_OK) {
@@ -72,7 +73,9 @@ static void send_stored(redrive_item *item, const char *key, const lii_failed_ev
     li_event_request request = LI_EVENT_REQUEST_INIT;
     const lii_failed_input *input = &stored->input;
     char redrive_key[LI_ID_TEXT_SIZE + 8];
+    char name[LI_QUEUE_LANE_MAX + 1];
 
+    snprintf(name, sizeof name, "%s%s%s", stored->row.function, stored->row.tenant[0] ? "@" : "", stored->row.tenant);
     snprintf(redrive_key, sizeof redrive_key, LII_REDRIVE_KEY "%s", key);
     item->has_unique_key = input->unique_key.ptr != NULL;
     if (item->has_unique_key)
@@ -81,11 +84,13 @@ static void send_stored(redrive_item *item, const char *key, const lii_failed_ev
         options.idempotency_key = lii_slice(redrive_key, LI_Z);
     if (stored->row.qualifier[0])
         options.qualifier = lii_slice(stored->row.qualifier, LI_Z);
+    item->has_order_key = input->order_key.ptr != NULL;
+    options.order_key = input->order_key;
     options.tenant = input->tenant;
     options.not_before_ms = stored->row.not_before_ms;
     options.flags = LI_INVOKE_TRUSTED | LII_INVOKE_REDRIVE;
     options.client_context = lii_piece((const char *)&stored->row.origin, sizeof stored->row.origin);
-    request.name = lii_slice(stored->row.function, LI_Z);
+    request.name = lii_slice(name, LI_Z);
     request.payload = lii_piece(input->bytes.data, input->payload.len);
     request.options = &options;
     submit_redrive(item, &request);
@@ -98,7 +103,7 @@ static int begin_redrive(redrive_batch *batch, lii_redrive *result, redrive_item
     lii_failed_event stored;
     li_status status;
 
-    *item = (redrive_item){ batch, result, 1, 0 };
+    *item = (redrive_item){ batch, result, 1, 0, 0 };
     result->error = (li_error)LI_ERROR_INIT;
     li_id_format(&result->id, key);
     lii_buf_init(&stored.input.bytes, &batch->engine->allocator);

@@ -40,6 +40,7 @@ li_status lii_replace_check(const li_engine *engine, const li_invoke_options *o,
 
 li_status lii_replacement_begin(lii_lane *lane, li_queue_event *event, lii_replacement *replacement)
 {
+    const lii_lane_ref in = { lane, NULL, event->header.lane };
     li_status status;
     li_lease lease;
     li_id id;
@@ -48,7 +49,7 @@ li_status lii_replacement_begin(lii_lane *lane, li_queue_event *event, lii_repla
         return LI_OK;
     if (lii_is_cancelled(lane->engine, &id)) /* after a crash it waits, and the request would drop the new payload */
         return LI_OK;
-    status = lii_lease_waiting(lane, &id, &lease);
+    status = lii_lease_waiting(&in, &id, &lease);
     if (status != LI_OK)
         return status == LI_E_STATE || status == LI_E_NOT_FOUND ? LI_OK : status;
     *replacement = (lii_replacement){ lane, lease.token, *lease.header,
@@ -66,10 +67,11 @@ void lii_replacement_undo(lii_replacement *replacement)
 /* ---- starting */
 
 /* Returns 0 if the predecessor is still in the queue. */
-static int remove_predecessor(lii_lane *lane, const li_id *id)
+static int remove_predecessor(const lii_lane_ref *in, const li_id *id)
 {
+    lii_lane *lane = in->lane;
     li_lease lease;
-    li_status status = lii_lease_waiting(lane, id, &lease);
+    li_status status = lii_lease_waiting(in, id, &lease);
 
     if (status == LI_OK)
         lii_lease_drop(lane, &lease, lii_is_cancelled(lane->engine, id) ? LI_DROP_CANCELLED : LI_DROP_REPLACED);
@@ -91,35 +93,36 @@ int lii_awaits_predecessor(lii_lane *lane, const li_lease *lease)
 {
     li_engine *engine = lane->engine;
     li_event_header header = *lease->header;
+    const lii_lane_ref in = { lane, NULL, header.lane };
     int is_follower = lii_tail_seek(lease->tail, header.tail_len, LI_TAIL_SENDER).len > 0;
     li_id predecessor;
 
     while (lii_key_predecessor(engine, &header.id, &predecessor)) {
         int may_drop = !is_follower || lii_is_cancelled(engine, &predecessor);
 
-        if (may_drop && remove_predecessor(lane, &predecessor))
+        if (may_drop && remove_predecessor(&in, &predecessor))
             continue;
         lii_key_set_held(engine, &header.id, 1);
         lii_attempt_later(lane, lease->token, &header, end_of_hold(engine, &header));
         if (!lii_key_predecessor(engine, &header.id, &predecessor)) /* it has ended while this event was leased */
-            lii_successor_release(lane, &header.id);
+            lii_successor_release(&in, &header.id);
         return 1;
     }
     return 0;
 }
 
 /* Whether it is held is checked again under its lease, because a send may just have given it a later time. */
-void lii_successor_release(lii_lane *lane, const li_id *id)
+void lii_successor_release(const lii_lane_ref *in, const li_id *id)
 {
-    li_engine *engine = lane->engine;
+    li_engine *engine = in->lane->engine;
     li_event_header header;
     li_lease lease;
 
-    if (!lii_key_is_held(engine, id) || lii_queue_take_id(lane, id, &lease) != LI_OK)
+    if (!lii_key_is_held(engine, id) || lii_queue_take_id(in, id, &lease) != LI_OK)
         return;
     header = *lease.header;
     if (lii_key_is_held(engine, id))
         header.due_ms = lii_engine_steady_ms(engine);
     lii_key_set_held(engine, id, 0);
-    lii_attempt_later(lane, lease.token, &header, header.due_ms);
+    lii_attempt_later(in->lane, lease.token, &header, header.due_ms);
 }

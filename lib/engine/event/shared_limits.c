@@ -1,9 +1,10 @@
-/* shared_limits.c - lets a queue that processes share check a function's limits inside the take (base/sharing.h): the
- * concurrency limit in a job queue, and a stored rate in any engine. lane.c takes through this file, and the lane then waits
- * for as long as the queue has said.
+/* shared_limits.c - lets a queue that processes share check the limits of a function and of its tenant inside the take
+ * (base/sharing.h): a concurrency limit in a job queue, and a stored rate in any engine. fairness.c takes through this file,
+ * and the lane or the tenant then waits for as long as the queue has said.
  *
  * The queue counts a start when it leases the event, with a margin for the way back. An event that misses that margin goes
  * back to the queue, so no start is later than the other processes believe. */
+#include "base/number.h"
 #include "engine/base/calls.h"
 #include "engine/event/event.h"
 
@@ -18,43 +19,78 @@ int lii_has_shared_rate_locked(const li_function *function)
     return rate && rate->is_stored && function->engine->sharing.ops;
 }
 
-/* Twice the last delay, and some time to spare. */
-static uint64_t margin_ms_of(const lii_rate_limit *rate)
-{
-    uint64_t spare_ms = rate->period_ms / SPARE_SHARE + 1;
+/* The limits of one take, and what could lift them while it lasts. */
+typedef struct take_limits {
+    lii_take_limits levels[LII_LIMIT_LEVELS];
+    uint64_t n_releases;
+    uint64_t n_rate_changes;
+    uint64_t n_frees; /* of the tenant */
+} take_limits;
 
-    return 2 * rate->delay_ms + (spare_ms < SPARE_MOST_MS ? spare_ms : SPARE_MOST_MS);
+static int has_limits(const lii_take_limits *limits)
+{
+    return limits->slots > 0 || limits->starts > 0;
 }
 
-static lii_take_limits read_limits_locked(const li_function *function)
+/* Twice the last delay, and some time to spare. It is 0 without a rate. */
+static uint64_t margin_ms_locked(const li_function *function, const lii_take_limits levels[LII_LIMIT_LEVELS])
 {
-    const lii_rate_limit *rate = function->locked.rate_limit;
-    lii_take_limits limits = { .slots = 0 };
+    const lii_take_limits *own = &levels[LII_LIMITS_OF_FUNCTION];
+    const lii_take_limits *tenants = &levels[LII_LIMITS_OF_TENANT];
+    uint64_t period_ms = own->starts > 0 ? own->period_ms : UINT64_MAX;
+    uint64_t delay_ms = own->starts > 0 ? function->locked.rate_limit->delay_ms : 0;
 
-    if (lii_has_queue_slots_locked(function))
-        limits.slots = (uint64_t)function->locked.reserved;
-    if (lii_has_shared_rate_locked(function)) {
-        limits.starts = rate->n;
-        limits.period_ms = rate->period_ms;
-        limits.margin_ms = margin_ms_of(rate);
+    if (tenants->starts > 0) {
+        period_ms = lii_min(period_ms, tenants->period_ms);
+        delay_ms = lii_max(delay_ms, function->locked.tenancy->delay_ms);
     }
-    return limits;
+    return period_ms == UINT64_MAX ? 0 : 2 * delay_ms + lii_min(period_ms / SPARE_SHARE + 1, SPARE_MOST_MS);
+}
+
+static void read_limits_locked(const li_function *function, const lii_tenant *tenant, take_limits *limits)
+{
+    lii_take_limits *own = &limits->levels[LII_LIMITS_OF_FUNCTION];
+    lii_take_limits *tenants = &limits->levels[LII_LIMITS_OF_TENANT];
+
+    limits->n_releases = function->locked.n_releases;
+    limits->n_rate_changes = function->locked.n_rate_changes;
+    if (lii_has_queue_slots_locked(function))
+        own->slots = (uint64_t)function->locked.reserved;
+    if (lii_has_shared_rate_locked(function)) {
+        own->starts = function->locked.rate_limit->n;
+        own->period_ms = function->locked.rate_limit->period_ms;
+    }
+    if (tenant) {
+        const lii_tenant_rules rules = lii_tenant_rules_locked(tenant);
+
+        limits->n_frees = tenant->n_frees;
+        tenants->slots = rules.limit > 0 ? (uint64_t)rules.limit : 0;
+        tenants->starts = rules.starts;
+        tenants->period_ms = rules.period_ms;
+    }
+    own->margin_ms = margin_ms_locked(function, limits->levels);
+    tenants->margin_ms = own->margin_ms;
 }
 
 /* An invocation that has ended during the take has found no lane to wake, and a start that has gone back is not counted yet. */
-static void await_limits(lii_lane *lane, const lii_take_limits *limits, uint64_t n_releases, uint64_t n_rate_changes)
+static void await_limits(lii_lane *lane, lii_tenant *tenant, const take_limits *limits)
 {
+    const lii_take_limits *own = &limits->levels[LII_LIMITS_OF_FUNCTION];
+    const lii_take_limits *tenants = &limits->levels[LII_LIMITS_OF_TENANT];
     li_function *function = lane->function;
     li_engine *engine = lane->engine;
-    uint64_t wait_ms = limits->rate_ms < WAIT_MOST_MS ? limits->rate_ms : WAIT_MOST_MS;
     lii_rate_limit *rate;
 
     pthread_mutex_lock(&engine->lock);
     rate = function->locked.rate_limit;
-    if (limits->rate_ms > 0 && rate && function->locked.n_rate_changes == n_rate_changes)
-        rate->shared_until_ns = lii_now_ns(engine) + wait_ms * LI_MS_NS;
-    if (limits->lacks_slot && function->locked.n_releases == n_releases)
+    if (own->rate_ms > 0 && rate && function->locked.n_rate_changes == limits->n_rate_changes)
+        rate->shared_until_ns = lii_now_ns(engine) + lii_min(own->rate_ms, WAIT_MOST_MS) * LI_MS_NS;
+    if (own->lacks_slot && function->locked.n_releases == limits->n_releases)
         lii_lane_await_slot_locked(lane);
+    if (tenant && tenants->rate_ms > 0)
+        tenant->rate_wait_ms = lii_engine_steady_ms(engine) + lii_min(tenants->rate_ms, WAIT_MOST_MS);
+    if (tenant && tenants->lacks_slot && tenant->n_frees == limits->n_frees)
+        lii_tenant_await_slot_locked(tenant);
     pthread_mutex_unlock(&engine->lock);
 }
 
@@ -72,42 +108,35 @@ static int give_back_idle_loans(li_function *function)
     return has_idle_loans;
 }
 
-li_status lii_shared_limits_take(lii_batch *batch, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases)
+li_status lii_shared_limits_take(lii_batch *batch, lii_limited_take *take)
 {
     lii_lane *lane = batch->lane;
     li_engine *engine = lane->engine;
     uint64_t asked_ns = lii_now_ns(engine);
-    uint64_t n_releases, n_rate_changes;
-    lii_take_limits levels[LII_LIMIT_LEVELS] = { { 0 } };
-    lii_take_limits limits;
+    take_limits limits = { .n_frees = 0 };
+    lii_take_limits *own = &limits.levels[LII_LIMITS_OF_FUNCTION];
     li_status status;
 
     pthread_mutex_lock(&engine->lock);
-    limits = read_limits_locked(lane->function);
-    n_releases = lane->function->locked.n_releases;
-    n_rate_changes = lane->function->locked.n_rate_changes;
+    read_limits_locked(lane->function, take->tenant, &limits);
     pthread_mutex_unlock(&engine->lock);
-    if (limits.slots == 0 && limits.starts == 0)
-        return lii_queue_take(engine, lane->number, now_ms, until_ms, max, leases, &batch->n);
-    levels[LII_LIMITS_OF_FUNCTION] = limits;
-    engine->sharing.ops->limit_takes(levels);
-    status = lii_queue_take(engine, lane->number, now_ms, until_ms, max, leases, &batch->n);
+    if (!has_limits(own) && !has_limits(&limits.levels[LII_LIMITS_OF_TENANT]))
+        return lii_queue_take(engine, take->number, take->now_ms, take->until_ms, take->max, take->leases, &take->n);
+    engine->sharing.ops->limit_takes(limits.levels);
+    status = lii_queue_take(engine, take->number, take->now_ms, take->until_ms, take->max, take->leases, &take->n);
     engine->sharing.ops->limit_takes(NULL);
-    limits = levels[LII_LIMITS_OF_FUNCTION];
-    if (status == LI_OK && batch->n > 0 && limits.starts > 0)
-        batch->counted = (lii_counted_start){ asked_ns, asked_ns + limits.margin_ms * LI_MS_NS };
-    if (limits.lacks_slot && give_back_idle_loans(lane->function))
-        limits.lacks_slot = 0;
-    if (limits.lacks_slot || limits.rate_ms > 0)
-        await_limits(lane, &limits, n_releases, n_rate_changes);
+    if (status == LI_OK && take->n > 0 && own->margin_ms > 0)
+        batch->counted = (lii_counted_start){ asked_ns, asked_ns + own->margin_ms * LI_MS_NS };
+    take->is_limited = own->lacks_slot || own->rate_ms > 0;
+    if (own->lacks_slot && give_back_idle_loans(lane->function))
+        own->lacks_slot = 0;
+    await_limits(lane, take->tenant, &limits);
     return status;
 }
 
-int lii_shared_limits_is_in_time(lii_rate_limit *rate, const lii_counted_start *counted, uint64_t now_ns)
+int lii_shared_limits_is_in_time(uint64_t *delay_ms, const lii_counted_start *counted, uint64_t now_ns)
 {
-    uint64_t delay_ms = (now_ns - counted->asked_ns) / LI_MS_NS;
-
-    rate->delay_ms = delay_ms < DELAY_MOST_MS ? delay_ms : DELAY_MOST_MS;
+    *delay_ms = lii_min((now_ns - counted->asked_ns) / LI_MS_NS, DELAY_MOST_MS);
     return now_ns <= counted->latest_ns;
 }
 

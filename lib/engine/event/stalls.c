@@ -220,14 +220,14 @@ static void note_stall(stall_look *look, lii_stall *stall, const char *what, con
 }
 
 /* Opens the lock for a moment. A suspect that waits has a lease, so the queue does not count it as due. */
-static uint64_t ask_oldest_due_locked(const lii_lane *lane)
+static uint64_t ask_oldest_due_locked(lii_lane *lane)
 {
     uint64_t due_ms;
 
     if (lane->n_suspects > 0)
         return 0;
     pthread_mutex_unlock(&lane->engine->lock);
-    due_ms = lii_lane_oldest_due(lane);
+    due_ms = lii_lane_oldest_due(lane, 1);
     pthread_mutex_lock(&lane->engine->lock);
     return due_ms;
 }

@@ -44,7 +44,7 @@ LII_COLD li_status lii_stranded_check(li_engine *engine, li_error *err)
         const lii_lane *lane = engine->locked.lanes.by_number[i];
         const char *cause = lane ? lii_stranded_cause_locked(lane) : NULL;
 
-        if (!cause || (is_shared && !is_undeployed_locked(lane)) || lii_lane_counts(lane).pending == 0)
+        if (!cause || (is_shared && !is_undeployed_locked(lane)) || lii_lane_counts_locked(lane).pending == 0)
             continue;
         status = lii_error(err, LI_E_IO, LI_DETAIL_NONE, lane->name, "the events of %s wait: %s", lane->name, cause);
     }
@@ -79,13 +79,13 @@ static uint64_t expire_first(lii_lane *lane, uint64_t now_ms, uint64_t max_age_m
     li_engine *engine = lane->engine;
     uint64_t born_ms;
     li_lease lease;
-    size_t n = 0;
+    lii_batch batch = { .lane = lane };
 
-    *taken = lii_queue_take(engine, lane->number, now_ms, UINT64_MAX, 1, &lease, &n);
+    *taken = lii_lane_take(&batch, now_ms, UINT64_MAX, 1, &lease);
     if (*taken != LI_OK)
         return now_ms;
-    if (n == 0) {
-        uint64_t due_ms = lii_call_next_due(engine, lane->number);
+    if (batch.n == 0) {
+        uint64_t due_ms = lii_lane_next_due(lane);
 
         return due_ms > now_ms ? due_ms : now_ms + AGAIN_MS;
     }

@@ -111,7 +111,7 @@ static void let_expire(li_engine *engine, const lii_lease_end *end)
     if (engine->queue_ops.extend)
         lii_call_extend(engine, end->token, until_ms);
     if (end->lane)
-        lii_lane_arm_again(end->lane, LI_OK, until_ms);
+        lii_lane_wake(end->lane, end->header.lane, until_ms);
 }
 
 LII_COLD void lii_unsettled_add(li_engine *engine, const lii_lease_end *end, li_status status)

@@ -107,6 +107,8 @@ int lii_engine_keeps_work(const li_engine *engine);
 /* The same for the records of destinations, which the server keeps too if it has a durable queue and a real clock. */
 int lii_engine_keeps_records(const li_engine *engine);
 
+li_status lii_tenant_check_text(li_slice tenant, li_error *err); /* its length and characters; {NULL, 0} passes */
+
 struct lii_loss;
 
 /* Takes the handler from a function in this process only, as if it had been read from the store and not registered. */
@@ -117,6 +119,8 @@ enum { LII_OPTION_BACKOFF = LI_OPTION_BACKOFF_MS, /* with its cap, so LI_OPTION_
        LII_OPTION_JITTER = LI_OPTION_JITTER_PERCENT,
        LII_OPTION_VARIABLE,
        LII_OPTION_RATE,
+       LII_OPTION_TENANT_CONCURRENCY,
+       LII_OPTION_TENANT_RATE,
        LII_OPTION_COUNT };
 #define LII_OPTION_BIT(option) (UINT32_C(1) << (option))
 /* What this run has given a function other than by short calls (settings/baseline.c). */
@@ -135,6 +139,15 @@ li_status lii_rate_check(li_engine *engine, const char *name, int64_t n, uint64_
                          li_error *err);
 li_status lii_rate_put(li_engine *engine, const char *name, int64_t n, uint64_t period_ms, li_error *err); /* after the check */
 void lii_rate_get(li_engine *engine, const char *name, int64_t *n, uint64_t *period_ms);                   /* the stored one */
+
+/* The settings of NAME@TENANT and NAME@* (settings/tenant_settings.c). The first checks such a name, and gives its two parts.
+ * The others take those. A tenant without a setting of its own has LI_UNRESERVED or LI_UNLIMITED. */
+li_status lii_tenant_name_check(li_engine *engine, const char *name, const char **function, const char **tenant, li_error *err);
+li_status lii_tenant_limit_put(li_engine *engine, const char *function, const char *tenant, int64_t n, li_error *err);
+li_status lii_tenant_rate_put(li_engine *engine, const char *function, const char *tenant, int64_t n, uint64_t period_ms,
+                              li_error *err);
+int64_t lii_tenant_limit_get(li_engine *engine, const char *function, const char *tenant);
+void lii_tenant_rate_get(li_engine *engine, const char *function, const char *tenant, int64_t *n, uint64_t *period_ms);
 
 /* How far this process is with the wiring of a function. */
 typedef enum lii_stage {

@@ -221,6 +221,7 @@ struct li_function {
         int32_t has_free_process;    /* since it was last throttled for lack of one */
         int64_t priority;
         lii_rate_limit *rate_limit;  /* NULL: none */
+        lii_tenancy *tenancy;        /* NULL: it has had no tenant */
         uint64_t n_rate_changes;     /* calls of lii_rate_changed_locked */
         uint64_t n_published;        /* the last number given out */
         uint64_t generation;         /* of $LATEST's code */

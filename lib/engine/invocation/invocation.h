@@ -120,6 +120,8 @@ struct li_invocation {
     uint8_t is_turn;             /* of a durable execution. A handler reads this instead of the header, which a timeout changes */
     uint8_t has_unique_key;      /* of an event */
     uint8_t is_overdue;          /* engine.lock */
+    uint8_t has_order_key;       /* of an event */
+    uint8_t has_job_tenant;      /* otherwise job_tenant is of an earlier run */
     uint32_t deferral;           /* LII_DEFERRAL_*; engine.lock once run has returned */
     uint32_t attempt;
     atomic_uint state;           /* LII_INV_*; changes under engine.lock except by the running thread */
@@ -173,6 +175,7 @@ struct li_invocation {
         lii_buf lines;           /* for composing the START and REPORT lines */
     } recording;
     const char *tenant;          /* of its environment; "": none */
+    lii_tenant *slot_holder;     /* the tenant whose slot its job has; may be NULL */
     lii_timer deadline;          /* time-out, simulated end, or completion */
     uint64_t lease_token;
     const char *lease_payload;
@@ -192,7 +195,14 @@ struct li_invocation {
     char id_text[LI_ID_TEXT_SIZE];
     char trace[640];
     char arn[320];
+    char job_tenant[LI_TENANT_MAX + 1];
 };
+
+/* "": it has none. */
+static inline const char *lii_invocation_tenant(const li_invocation *inv)
+{
+    return inv->has_job_tenant ? inv->job_tenant : inv->tenant;
+}
 
 /* ---- the state */
 
@@ -251,6 +261,7 @@ static inline void lii_invocation_prepare(li_invocation *inv, const char *payloa
     inv->watched = 0;
     inv->is_on_worker = 0;
     inv->delivery = 0;
+    inv->has_job_tenant = 0;
     inv->deferral = LII_DEFERRAL_NONE;
     inv->attempt = 1;
     lii_invocation_move(inv, LII_INV_RUNNING);
@@ -386,8 +397,8 @@ void lii_external_end_locked(li_invocation *invocation);
 /* Check the shape, size and JSON of a payload, then the state of the function, in the order of the service (INV-175). */
 li_status lii_payload_check(li_engine *engine, const lii_code *code, int32_t type, uint32_t flags, const char **payload,
                             size_t *payload_len, li_error *err);
-li_status lii_tenant_check_text(li_slice tenant, li_error *err);     /* its length and characters; {NULL, 0} passes */
-li_status lii_tenant_check(uint32_t function_flags, li_slice tenant, li_error *err); /* there is one if and only if the function needs one */
+/* A function with tenant isolation needs a tenant. Outside a job queue, any other refuses one. */
+li_status lii_tenant_check(const li_engine *engine, uint32_t function_flags, li_slice tenant, li_error *err);
 
 /* ---- answer.c: the documents that we write */
 

@@ -194,8 +194,8 @@ static void record_open(li_invocation *inv, lii_buf *log, lii_json_writer *w, co
     lii_json_key(w, "record");
     lii_json_open(w, '{');
     lii_json_member_string(w, "requestId", li_invocation_get_request_id(inv), LI_Z);
-    if (inv->tenant[0])
-        lii_json_member_string(w, "tenantId", inv->tenant, LI_Z);
+    if (lii_invocation_tenant(inv)[0])
+        lii_json_member_string(w, "tenantId", lii_invocation_tenant(inv), LI_Z);
 }
 
 static void record_close(lii_json_writer *w)

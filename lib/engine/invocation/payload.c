@@ -51,9 +51,11 @@ li_status lii_tenant_check_text(li_slice tenant, li_error *err)
 }
 
 /* The messages follow AWS's wording. */
-li_status lii_tenant_check(uint32_t function_flags, li_slice tenant, li_error *err)
+li_status lii_tenant_check(const li_engine *engine, uint32_t function_flags, li_slice tenant, li_error *err)
 {
-    if (!(function_flags & LI_FUNCTION_PER_TENANT) == !tenant.ptr)
+    int needs_tenant = (function_flags & LI_FUNCTION_PER_TENANT) != 0;
+
+    if (tenant.ptr ? needs_tenant || engine->keeps_work : !needs_tenant)
         return LI_OK;
     return lii_error(err, LI_E_INVALID, LI_DETAIL_TENANT, "tenant", "%s",
                      tenant.ptr ? "The invoked function is not enabled with tenancy configuration. Remove the tenant ID from your request and try again."

@@ -39,6 +39,8 @@ li_status li_invocation_extend(li_invocation *inv, uint64_t ms)
 
     pthread_mutex_lock(&engine->lock);
     state = atomic_load(&inv->state);
+    if (state == LII_INV_PENDING && inv->is_overdue)
+        state = LII_INV_ABANDONED;
     if (state == LII_INV_PENDING || state == LII_INV_RUNNING) {
         inv->deadline_ns += (ms < 3600000 ? ms : 3600000) * LI_MS_NS;
         status = LI_OK;

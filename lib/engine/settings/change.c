@@ -270,6 +270,11 @@ li_status lii_function_lock(li_function *function, lii_function_row *row, li_err
     return status;
 }
 
+static int names_tenant(const char *name, size_t name_len)
+{
+    return name && memchr(name, '@', lii_len(name, name_len)) != NULL;
+}
+
 li_status li_function_set_concurrency(li_engine *engine, const char *name, size_t name_len, int64_t n, li_error *err)
 {
     li_function *function = NULL;
@@ -279,6 +284,8 @@ li_status li_function_set_concurrency(li_engine *engine, const char *name, size_
 
     if (n < LI_UNRESERVED)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_RESERVED_MINIMUM, "n", "reserved concurrency must be LI_UNRESERVED or at least 0");
+    if (engine && engine->keeps_work && names_tenant(name, name_len))
+        return lii_tenant_set_concurrency(engine, lii_slice(name, name_len), n, err);
     status = lii_find_unqualified(engine, name, name_len, &function, err);
     if (status == LI_OK)
         status = lii_function_lock(function, &row, err);
@@ -345,6 +352,8 @@ static li_status set_paused(li_engine *engine, const char *name, size_t name_len
 
     if (!engine)
         return lii_is_null(err, "engine");
+    if (names_tenant(name, name_len))
+        return lii_tenant_pause(engine, lii_slice(name, name_len), is_paused, err);
     status = lii_find_unqualified(engine, name, name_len, &function, err);
     if (status == LI_OK && pause_consumer(function, is_paused))
         return LI_OK;

@@ -43,6 +43,7 @@ static const lii_stored own_tables[] = {
     { "event-config", NULL, lii_event_config_follow, NULL, NULL },
     { "provisioned", NULL, lii_provisioned_follow, NULL, NULL },
     { LII_RATE_TABLE, NULL, lii_rate_follow, NULL, NULL },
+    { LII_TENANT_TABLE, NULL, lii_tenant_settings_follow, NULL, NULL },
     { "local-queue", NULL, lii_local_queue_follow, NULL, NULL },
     { LII_CANCELLED_TABLE, NULL, lii_cancel_follow, NULL, NULL },
     { NULL, NULL, NULL, NULL, NULL },

@@ -34,7 +34,7 @@ li_status li_jobs_set_priority(li_engine *engine, const char *name, int32_t prio
 
 /* ---- rates */
 
-static li_status check_rate(int64_t n, uint64_t period_ms, li_error *err)
+li_status lii_rate_check_numbers(int64_t n, uint64_t period_ms, li_error *err)
 {
     if (n == LI_UNLIMITED)
         return LI_OK;
@@ -59,7 +59,7 @@ li_status lii_rate_check(li_engine *engine, const char *name, int64_t n, uint64_
     if (status != LI_OK)
         return status;
     *stored_name = atomic_load(&function->pacer) ? NULL : function->name;
-    return check_rate(n, period_ms, err);
+    return lii_rate_check_numbers(n, period_ms, err);
 }
 
 void lii_rate_get(li_engine *engine, const char *name, int64_t *n, uint64_t *period_ms)
@@ -75,16 +75,14 @@ void lii_rate_get(li_engine *engine, const char *name, int64_t *n, uint64_t *per
     pthread_mutex_unlock(&engine->lock);
 }
 
-static void warn_if_not_shared(const li_function *function)
+void lii_rate_warn_if_not_shared(const li_engine *engine, const char *name)
 {
-    const li_engine *engine = function->engine;
-
     if ((engine->queue_ops.caps & LI_QUEUE_SHARED) && !engine->sharing.ops && !engine->is_virtual)
         lii_log(
             engine->logger, LI_LOG_WARN,
             "%s: this queue cannot count the starts of all processes, so each of them gets the whole rate; divide it by "
             "their number",
-            function->name);
+            name);
 }
 
 /* n must be valid. */
@@ -112,7 +110,7 @@ static li_status put_rate(li_function *function, int64_t n, uint64_t period_ms, 
     if (status != LI_OK)
         lii_free(&engine->allocator, limit);
     else if (limit)
-        warn_if_not_shared(function);
+        lii_rate_warn_if_not_shared(engine, function->name);
     return status;
 }
 
@@ -129,7 +127,7 @@ li_status lii_rate_read_row(li_function *function, li_slice row, lii_rate_limit 
     uint64_t n = lii_row_u64(lii_row_object(row), "n");
     uint64_t period_ms = lii_row_u64(lii_row_object(row), "periodMs");
 
-    if (n > MAX_STARTS || check_rate((int64_t)n, period_ms, NULL) != LI_OK)
+    if (n > MAX_STARTS || lii_rate_check_numbers((int64_t)n, period_ms, NULL) != LI_OK)
         return LI_E_CORRUPT;
     *limit = lii_rate_limit_new(function->engine, (size_t)n, period_ms, 1);
     return *limit ? LI_OK : LI_E_NOMEM;

@@ -21,7 +21,7 @@ int lii_function_is_used_locked(const li_function *function)
     const lii_lane *lane = lii_function_exists_locked(function) ? NULL : function->locked.lanes;
 
     for (; lane && stats.pending + stats.leased == 0; lane = lane->next)
-        stats = lii_lane_counts(lane);
+        stats = lii_lane_counts_locked(lane);
     return lii_function_exists_locked(function) || stats.pending + stats.leased > 0;
 }
 
@@ -72,6 +72,7 @@ li_status li_function_remove(li_engine *engine, const char *name, size_t name_le
         function->latest.locked.code = NULL;
         lii_function_reserve_locked(function, LI_UNRESERVED);
         lii_rate_limit_give_locked(function, NULL);
+        lii_tenant_settings_clear_locked(function);
         lii_event_configs_free(function);
         lii_attributes_release(engine, function->locked.annotations);
         function->locked.annotations = NULL;

@@ -180,12 +180,40 @@ static int32_t take_rate(void *user, li_slice key, li_slice value)
     return 0;
 }
 
+/* The function of a key NAME or NAME@TENANT, or NULL. */
+static li_function *function_of_key(const restorer *r, li_slice key, li_slice *tenant)
+{
+    *tenant = lii_name_cut_tenant(&key);
+    return lii_function_lookup_locked(r->engine, key.ptr, key.len);
+}
+
+static int32_t take_tenant(void *user, li_slice key, li_slice value)
+{
+    restorer *r = user;
+    li_slice tenant;
+    li_function *function = function_of_key(r, key, &tenant);
+    li_status status;
+
+    if (!function || !function->latest.locked.code)
+        return 0;
+    status = lii_tenant_settings_read_locked(function, tenant, value);
+    if (status == LI_E_NOMEM)
+        return no_memory(r);
+    return status == LI_OK ? 0 : left_out(r);
+}
+
 static int32_t take_rate_starts(void *user, li_slice key, li_slice value)
 {
-    li_function *function = lii_function_lookup_locked(((restorer *)user)->engine, key.ptr, key.len);
+    restorer *r = user;
+    li_slice tenant;
+    li_function *function = function_of_key(r, key, &tenant);
 
-    if (function)
-        lii_rate_restore_starts(function, lii_row_object(value));
+    if (!function)
+        return 0;
+    if (!tenant.ptr)
+        lii_rate_restore_starts(r->engine, function->locked.rate_limit, lii_row_object(value));
+    else if (lii_tenant_is_settable(tenant) && lii_tenant_restore_starts(function, tenant, lii_row_object(value)) != LI_OK)
+        return no_memory(r);
     return 0;
 }
 
@@ -225,7 +253,7 @@ li_status lii_settings_restore(li_engine *engine, li_error *err)
 {
     static const table_reader tables[] = { { "function", take_function }, { "version", take_version }, { "alias", take_alias },
                                            { "event-config", take_config }, { "provisioned", take_provisioned },
-                                           { LII_RATE_TABLE, take_rate },
+                                           { LII_RATE_TABLE, take_rate }, { LII_TENANT_TABLE, take_tenant },
                                            { "local-queue", take_queue }, { "outcome", take_outcome } };
     li_status status = lii_local_queues_keep(engine, &engine->store_ops, engine->store);
 
@@ -311,35 +339,71 @@ static void note_lane(void *user, uint32_t number, const char *name, size_t name
     lii_buf_add_byte(&names->text, '\0');
 }
 
-/* The lane is known again; its function may be registered later. What no function can be called is left alone: it waits
- * for an engine that knows better. */
+static int is_lane_of_function(const lii_lane_name *name)
+{
+    if (!lii_name_is_plain(name->function) || name->qualifier.len > 128)
+        return 0;
+    return lii_tenant_check_text(name->tenant, NULL) == LI_OK;
+}
+
+/* Opens a lane that has events, and holds its tenant. Its function may be registered later. */
+static li_status open_recovered_locked(li_engine *engine, const lii_lane_name *name, lii_lane_ref *in, li_error *err)
+{
+    li_function *function = lii_function_lookup_locked(engine, name->function.ptr, name->function.len);
+    char qualifier[sizeof in->lane->qualifier];
+    lii_tenant_lane *tenant_lane;
+    li_status status;
+
+    if (!function && (function = lii_function_new_locked(engine, name->function, err)) != NULL)
+        lii_function_link_locked(function);
+    lii_slice_copy(qualifier, sizeof qualifier, name->qualifier);
+    status = function ? lii_lane_get_locked(function, qualifier, &in->lane, err) : LI_E_NOMEM;
+    if (status != LI_OK)
+        return status;
+    in->lane->is_recovered = 1;
+    in->number = in->lane->number;
+    lii_lane_tombstone_locked(in->lane);
+    if (!name->tenant.ptr)
+        return LI_OK;
+    status = lii_tenant_lane_get_locked(in->lane, name->tenant, 0, &tenant_lane, err);
+    if (status == LI_OK)
+        *in = (lii_lane_ref){ in->lane, tenant_lane->tenant, tenant_lane->number };
+    return status;
+}
+
+/* A shared queue may report many lanes of tenants, and would need a query for each. Only a durable function must know its events. */
+static int reads_lane_locked(const lii_lane_ref *in)
+{
+    const lii_code *code = in->lane->function->latest.locked.code;
+
+    if (!in->tenant || !in->lane->engine->sharing.ops)
+        return 1;
+    return code && (code->flags & LI_FUNCTION_DURABLE);
+}
+
+/* A name that no function can have is left alone, for an engine that knows it. */
 static li_status recover_lane(li_engine *engine, const char *name, li_error *err)
 {
-    const char *colon = strchr(name, ':');
-    li_slice plain = lii_slice(name, colon ? (size_t)(colon - name) : LI_Z);
-    li_function *function;
-    lii_lane *lane = NULL;
-    li_status status = LI_OK;
-    uint64_t due_ms;
+    const lii_lane_name parts = lii_lane_name_split(name);
+    lii_lane_ref in = { NULL, NULL, 0 };
+    li_status status;
+    int reads_lane;
 
     if (lii_undelivered_is_lane(name))
         return lii_undelivered_recover(engine, name, err);
-    if (plain.len > 64 || !lii_name_is_plain(plain) || strlen(name) - plain.len > 129)
+    if (!is_lane_of_function(&parts))
         return LI_OK;
     pthread_mutex_lock(&engine->lock);
-    function = lii_function_lookup_locked(engine, plain.ptr, plain.len);
-    if (!function && (function = lii_function_new_locked(engine, plain, err)) != NULL)
-        lii_function_link_locked(function);
-    status = function ? lii_lane_get_locked(function, colon ? colon + 1 : "", &lane, err) : LI_E_NOMEM;
-    if (status == LI_OK) {
-        lane->is_recovered = 1;
-        lii_lane_tombstone_locked(lane);
-        due_ms = lii_call_next_due(engine, lane->number);
-        lii_lane_arm_locked(lane, due_ms == UINT64_MAX ? LI_NEVER : lii_engine_ns_of_ms(engine, due_ms));
-    }
+    status = open_recovered_locked(engine, &parts, &in, err);
+    reads_lane = status == LI_OK && reads_lane_locked(&in);
+    if (status == LI_OK)
+        lii_lane_wake_locked(in.lane, in.number, reads_lane ? lii_call_next_due(engine, in.number) : lii_engine_steady_ms(engine));
     pthread_mutex_unlock(&engine->lock);
-    if (status == LI_OK && engine->queue_ops.each && !engine->sharing.is_visit)
-        engine->queue_ops.each(engine->queue, lane->number, lii_outcome_recover, lane);
+    if (reads_lane && engine->queue_ops.each && !engine->sharing.is_visit)
+        engine->queue_ops.each(engine->queue, in.number, lii_outcome_recover, in.lane);
+    if (status == LI_OK)
+        status = lii_backend_failed(err, lii_order_restore_lane(engine, in.number), "the queue's list");
+    lii_lane_ref_close(&in);
     return status;
 }
 

@@ -147,6 +147,33 @@ static void add_end_of_rate(lii_rows *r, const li_function *function)
     add_removal(r, LII_RATE_STARTS_TABLE, function, NULL);
 }
 
+static void add_tenant(lii_rows *r, const lii_tenant *tenant, const lii_tenant_rules *own)
+{
+    lii_json_writer w;
+
+    if (!lii_tenant_has_rules(own)) {
+        lii_rows_remove(r, LII_TENANT_TABLE, lii_slice(tenant->name, LI_Z));
+        return;
+    }
+    lii_json_begin(&w, lii_rows_add(r, LII_TENANT_TABLE, lii_slice(tenant->name, LI_Z)));
+    lii_json_open(&w, '{');
+    lii_json_member_int(&w, "limit", own->limit);
+    lii_json_member_u64(&w, "n", own->starts);
+    lii_json_member_u64(&w, "periodMs", own->period_ms);
+    lii_json_member_int(&w, "paused", own->is_paused);
+    lii_json_close(&w, '}');
+}
+
+static void add_end_of_tenants(lii_rows *r, const li_function *function)
+{
+    for (const lii_tenant *tenant = lii_tenant_first_locked(function); tenant; tenant = tenant->next) {
+        if (lii_tenant_has_rules(&tenant->own))
+            lii_rows_remove(r, LII_TENANT_TABLE, lii_slice(tenant->name, LI_Z));
+        if (tenant->has_row)
+            lii_rows_remove(r, LII_RATE_STARTS_TABLE, lii_slice(tenant->name, LI_Z));
+    }
+}
+
 static void add_config(lii_rows *r, const li_function *function, const char *qualifier, const lii_event_config *config)
 {
     lii_json_writer w;
@@ -257,6 +284,20 @@ li_status lii_settings_store_again_locked(li_function *function, li_error *err)
         add_config(&r, function, config->qualifier, config);
     if (has_stored_rate_locked(function))
         add_rate(&r, function, function->locked.rate_limit);
+    for (const lii_tenant *tenant = lii_tenant_first_locked(function); tenant; tenant = tenant->next)
+        if (lii_tenant_has_rules(&tenant->own))
+            add_tenant(&r, tenant, &tenant->own);
+    return rows_write(&r, err);
+}
+
+li_status lii_settings_tenant_locked(const lii_tenant *tenant, const lii_tenant_rules *own, li_error *err)
+{
+    lii_rows r;
+
+    if (!tenant->function->engine->store_is_given)
+        return LI_OK;
+    lii_rows_init(&r, tenant->function->engine);
+    add_tenant(&r, tenant, own);
     return rows_write(&r, err);
 }
 
@@ -386,6 +427,7 @@ static void remove_parts(lii_rows *r, const li_function *function)
     add_removal(r, "policy", function, "$LATEST");
     if (has_stored_rate_locked(function))
         add_end_of_rate(r, function);
+    add_end_of_tenants(r, function);
 }
 
 static void add_end_of_function(lii_rows *r, li_function *function, const char *none)

@@ -41,11 +41,23 @@ li_status lii_settings_remove_locked(li_function *function, li_error *err);
 void lii_settings_forget_locked(li_function *function);
 
 li_status lii_settings_rate_locked(li_function *function, const lii_rate_limit *limit, li_error *err); /* NULL: it has none */
+li_status lii_settings_tenant_locked(const lii_tenant *tenant, const lii_tenant_rules *own, li_error *err);
 
 /* ---- pacing.c */
+li_status lii_rate_check_numbers(int64_t n, uint64_t period_ms, li_error *err);
+void lii_rate_warn_if_not_shared(const li_engine *engine, const char *name);
 #define LII_RATE_TABLE "shared-rate" /* a shared store reports the changes of tables with this prefix */
 li_status lii_rate_read_row(li_function *function, li_slice row, lii_rate_limit **limit); /* LI_E_CORRUPT, LI_E_NOMEM */
 li_status lii_rate_follow(void *engine, const li_store_change *change);
+
+/* ---- tenant_settings.c */
+#define LII_TENANT_TABLE "shared-tenant"
+int lii_tenant_is_settable(li_slice id); /* it is a tenant's ID, or LII_EVERY_TENANT */
+li_status lii_tenant_pause(li_engine *engine, li_slice name, int32_t is_paused, li_error *err); /* name has @ */
+li_status lii_tenant_set_concurrency(li_engine *engine, li_slice name, int64_t n, li_error *err);
+li_status lii_tenant_settings_read_locked(li_function *function, li_slice id, li_slice row); /* LI_E_CORRUPT, LI_E_NOMEM */
+li_status lii_tenant_settings_follow(void *engine, const li_store_change *change);
+void lii_tenant_settings_clear_locked(li_function *function);
 
 li_status lii_store_take(li_engine *engine, li_store *given, li_error *err); /* one in memory when none is given */
 li_status lii_store_open(li_engine *engine, li_error *err);
