@@ -202,7 +202,7 @@ def slow_down_poll(cell: Cell) -> None:
     with cell.incident():
         database.ask("""
             CREATE FUNCTION delay_poll() RETURNS boolean STABLE LANGUAGE plpgsql AS $$ BEGIN
-                IF current_query() LIKE '%WITH RECURSIVE few%' THEN
+                IF current_query() LIKE '%WITH RECURSIVE used (id, n)%' THEN
                     RAISE LOG 'the poll is delayed';
                     PERFORM pg_sleep_until(statement_timestamp() + interval '6 seconds');
                 END IF;

@@ -18,7 +18,9 @@ enum {
     OF_UNIQUE = 47,
     OF_RUN_KEYS = 58,
     OF_FAILURES = 59,
-    OF_KEPT_SLOTS = 65
+    OF_KEPT_SLOTS = 65,
+    OF_ORDERED = 68,
+    OF_KEPT_LANES = 79
 };
 
 static int has_unique_key(const li_event_header *header, const char *tail)
@@ -123,24 +125,34 @@ lii_pg_request *lii_pg_next_of(lii_pg_request *r, int32_t kind)
     return r;
 }
 
-uint32_t lii_pg_lane_id(lii_pg *q, uint32_t number)
+/* LII_PG_KEEP_LANES must check the very ID that an event gets, because another thread may change the lane's. */
+static uint32_t use_lane(lii_pg *q, uint32_t number)
 {
+    const lii_pg_lane *lane;
+    int has_tenant;
     uint32_t id;
 
     pthread_mutex_lock(&q->lock);
-    id = q->locked.lanes[number].id;
+    lane = &q->locked.lanes[number];
+    id = lane->id;
+    has_tenant = lane->tenant_at > 0;
     pthread_mutex_unlock(&q->lock);
+    if (has_tenant || id == 0)
+        lii_pg_array_add_number(&q->batch.arrays[OF_KEPT_LANES], id);
     return id;
 }
 
 static void add_event(lii_pg *q, lii_buf *a, const li_queue_event *e)
 {
     const li_event_header *h = &e->header;
+    uint64_t due = lii_pg_to_db(q, h->due_ms);
 
-    lii_pg_array_add_number(&a[0], lii_pg_lane_id(q, h->lane));
+    if (lii_pg_order_key(h, e->tail).len > 0)
+        due = due % LII_PG_PARKED + LII_PG_IN_LINE;
+    lii_pg_array_add_number(&a[0], use_lane(q, h->lane));
     lii_pg_array_add(&a[1], h->id.bytes, sizeof h->id.bytes);
     lii_pg_array_add_number(&a[2], lii_pg_to_db(q, h->accepted_ms));
-    lii_pg_array_add_number(&a[3], lii_pg_to_db(q, h->due_ms));
+    lii_pg_array_add_number(&a[3], due);
     lii_pg_array_add_number(&a[4], h->starts);
     lii_pg_array_add_number(&a[5], h->function_failures);
     lii_pg_array_add_number(&a[6], h->system_failures);
@@ -149,7 +161,8 @@ static void add_event(lii_pg *q, lii_buf *a, const li_queue_event *e)
     lii_pg_array_add(&a[9], h->tail_len ? e->tail : NULL, h->tail_len);
 }
 
-/* Which statement puts an event: LII_PG_PUT, LII_PG_PUT_KEYED or LII_PG_PUT_UNIQUE. The last two take *key. */
+/* Which statement puts an event: LII_PG_PUT, LII_PG_PUT_ORDERED, LII_PG_PUT_KEYED or LII_PG_PUT_UNIQUE. The last two
+ * take *key. */
 static int statement_for(const lii_pg *q, const li_queue_event *e, li_slice *key)
 {
     int keeps_keys = q->host && q->host->key && q->host->keys_since;
@@ -158,7 +171,9 @@ static int statement_for(const lii_pg *q, const li_queue_event *e, li_slice *key
     if (key->len > 0)
         return LII_PG_PUT_UNIQUE;
     *key = lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_IDEMPOTENCY_KEY);
-    return keeps_keys && key->len > 0 ? LII_PG_PUT_KEYED : LII_PG_PUT;
+    if (keeps_keys && key->len > 0)
+        return LII_PG_PUT_KEYED;
+    return lii_pg_order_key(&e->header, e->tail).len > 0 ? LII_PG_PUT_ORDERED : LII_PG_PUT;
 }
 
 /* What the events of one statement have. */
@@ -288,6 +303,51 @@ static li_status add_puts_with_keys(lii_pg *q, lii_pg_batch *b)
     else if (b->lock_timeout_ms > 0)
         lii_pg_call_init(&b->calls[b->n_calls++], LII_PG_USUAL_TIMEOUT);
     return status;
+}
+
+/* Gives all events with an order key their places. An event that an earlier statement has put is sent without its payload. */
+static li_status add_ordered_puts(lii_pg *q, lii_pg_batch *b)
+{
+    lii_buf *a = NULL;
+
+    for (const lii_pg_request *r = b->requests; r; r = r->next)
+        for (size_t i = 0; r->has_order_key && i < r->n; i++) {
+            li_queue_event e = r->events[i];
+            li_slice order_key = lii_pg_order_key(&e.header, e.tail);
+            li_slice other_key;
+
+            if (order_key.len == 0)
+                continue;
+            if (!a)
+                a = begin_call(q, b, LII_PG_PUT_ORDERED, OF_ORDERED, "nunnnnnnbbb");
+            if (statement_for(q, &e, &other_key) != LII_PG_PUT_ORDERED) {
+                e.payload = NULL;
+                e.header.payload_len = 0;
+            }
+            add_event(q, a, &e);
+            lii_pg_array_add(&a[10], order_key.ptr, order_key.len);
+        }
+    return a ? end_call(q, b, OF_ORDERED, 11) : LI_OK;
+}
+
+static li_status add_puts(lii_pg *q, lii_pg_batch *b)
+{
+    lii_buf *lanes = &q->batch.arrays[OF_KEPT_LANES];
+    li_status status;
+    size_t empty_len;
+
+    lii_pg_array_begin(lanes, LII_PG_INT8);
+    empty_len = lanes->len;
+    status = add_plain_puts(q, b);
+    if (status == LI_OK)
+        status = add_puts_with_keys(q, b);
+    if (status == LI_OK)
+        status = add_ordered_puts(q, b);
+    if (status != LI_OK || (lanes->status == LI_OK && lanes->len == empty_len))
+        return status;
+    b->kept_lanes = (int)b->n_calls;
+    lii_pg_call_init(&b->calls[b->n_calls++], LII_PG_KEEP_LANES);
+    return end_call(q, b, OF_KEPT_LANES, 1);
 }
 
 static li_status add_outcomes(lii_pg *q, lii_pg_batch *b)
@@ -459,23 +519,32 @@ static li_status add_failures(lii_pg *q, lii_pg_batch *b)
     return a ? end_call(q, b, OF_FAILURES, 6) : LI_OK;
 }
 
+static void add_kept_slot(lii_buf *a, li_slice name, uint32_t credit, uint64_t lease)
+{
+    lii_pg_array_add(&a[0], name.ptr, name.len);
+    lii_pg_array_add_number(&a[1], credit);
+    lii_pg_array_add_number(&a[2], lease);
+}
+
 static li_status add_kept_slots(lii_pg *q, lii_pg_batch *b)
 {
     lii_buf *a = NULL;
 
     for (const lii_pg_event *e = b->changes; e; e = e->next) {
-        li_slice function;
+        char tenant[LII_PG_FUNCTION_SIZE];
+        const lii_pg_lane *lane;
 
-        if (!e->keeps_credit)
+        if (!e->keeps_slots)
             continue;
         if (!a)
             a = begin_call(q, b, LII_PG_KEEP_SLOTS, OF_KEPT_SLOTS, "bnn");
         pthread_mutex_lock(&q->lock);
-        function = lii_pg_function_of(&q->locked.lanes[e->header.lane]);
+        lane = &q->locked.lanes[e->header.lane];
+        if (e->credit != 0)
+            add_kept_slot(a, lii_pg_function_of(lane), e->credit, e->lease);
+        if (e->tenant_credit != 0)
+            add_kept_slot(a, lii_pg_tenant_of(lane, tenant), e->tenant_credit, e->lease);
         pthread_mutex_unlock(&q->lock);
-        lii_pg_array_add(&a[0], function.ptr, function.len);
-        lii_pg_array_add_number(&a[1], e->credit);
-        lii_pg_array_add_number(&a[2], e->lease);
     }
     return a ? end_call(q, b, OF_KEPT_SLOTS, 3) : LI_OK;
 }
@@ -524,11 +593,9 @@ li_status lii_pg_batch_build(lii_pg *q, lii_pg_batch *b)
 
     b->n_calls = b->n_ends = 0;
     b->n_resolves = 0;
-    b->ends = b->keys = b->uniques = -1;
+    b->ends = b->keys = b->uniques = b->kept_lanes = -1;
     add_fence(q, b);
-    status = add_plain_puts(q, b);
-    if (status == LI_OK)
-        status = add_puts_with_keys(q, b);
+    status = add_puts(q, b);
     if (status == LI_OK)
         status = add_outcomes(q, b);
     if (status == LI_OK)

@@ -8,18 +8,20 @@ enum { LANES_TOLD = 100 };
 void lii_pg_write_running(lii_pg *q, lii_buf *out)
 {
     lii_json_writer w;
-    size_t i;
     size_t n = 0;
 
     lii_json_begin(&w, out);
     lii_json_open(&w, '{');
     pthread_mutex_lock(&q->lock);
-    for (i = 0; i < q->locked.n_lanes && n < LANES_TOLD; i++)
-        if (q->locked.lanes[i].leased > 0) {
-            lii_json_key_text(&w, q->locked.lanes[i].name, q->locked.lanes[i].name_len);
-            lii_json_u64(&w, q->locked.lanes[i].leased);
-            n++;
-        }
+    for (uint32_t slot = 0; slot < q->locked.n_slots && n < LANES_TOLD; slot++) {
+        const lii_pg_lane *lane = lii_pg_lane_of_slot_locked(q, slot);
+
+        if (!lane)
+            continue;
+        lii_json_key_text(&w, lane->name, lane->name_len);
+        lii_json_u64(&w, lane->leased);
+        n++;
+    }
     pthread_mutex_unlock(&q->lock);
     lii_json_close(&w, '}');
 }

@@ -26,6 +26,7 @@ void lii_pg_changed_locked(lii_pg *q, lii_pg_event *e)
 {
     LII_LIST_ADD(q->locked.changed_first, q->locked.changed_last, e);
     q->locked.changed++;
+    q->locked.lanes[e->header.lane].n_uses++;
     if (!q->locked.is_committing)
         pthread_cond_broadcast(&q->work);
 }
@@ -38,56 +39,57 @@ static int is_blocked(const lii_pg_batch *b, const PGresult *result)
     return b->lock_timeout_ms > 0 && lii_pg_is_error(result, "55P03");
 }
 
-/* Runs a statement that inserts lanes, in a transaction of its own and with the batch's lock timeout. */
-static li_status ask_for_lanes(lii_pg *q, lii_pg_batch *b, const lii_pg_call *call, PGresult **result)
+/* Creates the missing rows of these lanes and learns all their IDs, in a transaction of its own and with the batch's lock
+ * timeout. */
+static li_status create_lanes(lii_pg *q, lii_pg_batch *b, const lii_buf *names, int *was_blocked)
 {
-    PGresult *results[2];
-    lii_pg_call calls[2];
-    li_status status;
+    enum { AT_OPTIONS, AT_TIMEOUT, AT_INSERT, AT_IDS, N_CALLS };
+    PGresult *results[N_CALLS];
+    lii_pg_call calls[N_CALLS];
+    li_status status = names->status;
 
-    if (b->lock_timeout_ms == 0)
-        return lii_pg_ask(q, &q->commit, call, 1, result, &b->error);
-    lii_pg_call_init(&calls[0], LII_PG_LOCK_TIMEOUT);
-    lii_pg_add_number(&calls[0], b->lock_timeout_ms);
-    calls[1] = *call;
-    status = lii_pg_ask(q, &q->commit, calls, 2, results, &b->error);
-    PQclear(results[0]);
-    *result = results[1];
-    return status;
-}
-
-/* Learns the ID of a lane, and creates its row if there is none. */
-static li_status name_lane(lii_pg *q, lii_pg_batch *b, uint32_t number)
-{
-    PGresult *result;
-    lii_pg_call call;
-    li_status status;
-    li_slice name;
-
-    pthread_mutex_lock(&q->lock);
-    name = lii_piece(q->locked.lanes[number].name, q->locked.lanes[number].name_len); /* the text never moves */
-    pthread_mutex_unlock(&q->lock);
-    lii_pg_call_init(&call, LII_PG_LANE);
-    lii_pg_add_bytes(&call, name.ptr, name.len);
-    status = ask_for_lanes(q, b, &call, &result);
-    b->is_blocked = is_blocked(b, result);
-    if (status == LI_OK) {
-        pthread_mutex_lock(&q->lock);
-        status = lii_pg_know_lane_locked(q, lii_pg_number(result, 0, 0), name);
-        pthread_mutex_unlock(&q->lock);
-    }
-    PQclear(result);
+    if (status != LI_OK)
+        return status;
+    lii_pg_call_init(&calls[AT_OPTIONS], LII_PG_OPTIONS);
+    lii_pg_call_init(&calls[AT_TIMEOUT], LII_PG_LOCK_TIMEOUT);
+    lii_pg_add_number(&calls[AT_TIMEOUT], b->lock_timeout_ms ? b->lock_timeout_ms : q->commit.answer_ms * 4 / 5);
+    lii_pg_call_init(&calls[AT_INSERT], LII_PG_NEW_LANES);
+    lii_pg_add_array(&calls[AT_INSERT], names);
+    lii_pg_call_init(&calls[AT_IDS], LII_PG_LANE_IDS);
+    lii_pg_add_array(&calls[AT_IDS], names);
+    status = lii_pg_ask(q, &q->commit, calls, N_CALLS, results, &b->error);
+    *was_blocked = is_blocked(b, results[AT_INSERT]);
+    if (status == LI_OK)
+        status = lii_pg_know_lanes(q, results[AT_IDS]);
+    lii_pg_clear(results, N_CALLS);
     return status == LI_E_UNKNOWN ? LI_E_IO : status;
 }
 
+/* Gives all lanes of the batch's puts an ID. */
 static li_status name_lanes(lii_pg *q, lii_pg_batch *b)
 {
+    const lii_pg_lane *previous = NULL;
     li_status status = LI_OK;
+    lii_buf names;
 
+    lii_buf_init(&names, &q->allocator);
+    pthread_mutex_lock(&q->lock);
     for (lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_PUT); r; r = lii_pg_next_of(r->next, LII_PG_A_PUT))
-        for (size_t i = 0; i < r->n && status == LI_OK; i++)
-            if (lii_pg_lane_id(q, r->events[i].header.lane) == 0)
-                status = name_lane(q, b, r->events[i].header.lane);
+        for (size_t i = 0; i < r->n; i++) {
+            const lii_pg_lane *lane = &q->locked.lanes[r->events[i].header.lane];
+            int has_id = lane->id != 0 && !(b->doubts_lanes && lane->tenant_at > 0);
+
+            if (has_id || lane == previous)
+                continue;
+            if (!previous)
+                lii_pg_array_begin(&names, LII_PG_BYTEA);
+            lii_pg_array_add(&names, lane->name, lane->name_len);
+            previous = lane;
+        }
+    pthread_mutex_unlock(&q->lock);
+    if (previous)
+        status = create_lanes(q, b, &names, &b->is_blocked);
+    lii_buf_fini(&names);
     return status;
 }
 
@@ -97,8 +99,7 @@ static li_status name_lanes(lii_pg *q, lii_pg_batch *b)
 static void create_lanes_of_functions(lii_pg *q, lii_pg_batch *b)
 {
     lii_pg_request *r = lii_pg_next_of(b->requests, LII_PG_A_WRITE);
-    PGresult *result = NULL;
-    lii_pg_call call;
+    int was_blocked;
     lii_buf names;
     size_t n = 0;
 
@@ -112,11 +113,8 @@ static void create_lanes_of_functions(lii_pg *q, lii_pg_batch *b)
                 lii_pg_array_add(&names, r->changes[i].key.ptr, r->changes[i].key.len);
                 n++;
             }
-    lii_pg_call_init(&call, LII_PG_NEW_LANES);
-    lii_pg_add_array(&call, &names);
-    if (n > 0 && names.status == LI_OK)
-        ask_for_lanes(q, b, &call, &result);
-    PQclear(result);
+    if (n > 0)
+        create_lanes(q, b, &names, &was_blocked);
     lii_buf_fini(&names);
 }
 
@@ -260,7 +258,7 @@ static void note_results(lii_pg *q, lii_pg_batch *b, PGresult **results)
     }
 }
 
-static li_status send_batch(lii_pg *q, lii_pg_batch *b)
+static li_status try_batch(lii_pg *q, lii_pg_batch *b)
 {
     PGresult *results[LII_PG_CALLS];
     li_status status = lii_pg_new_number(q);
@@ -268,10 +266,11 @@ static li_status send_batch(lii_pg *q, lii_pg_batch *b)
 
     if (status == LI_OK)
         status = name_lanes(q, b);
+    b->doubts_lanes = 0;
     if (status != LI_OK)
         return status;
     lii_pg_postpone_locked_rows(q, b);
-    b->is_blocked = lii_pg_reuses_postponed_key(q, b);
+    b->is_blocked = lii_pg_reuses_postponed_key(q, b) || lii_pg_overtakes_held(q, b);
     if (b->is_blocked)
         return LI_E_TIMEOUT;
     status = lii_pg_batch_build(q, b);
@@ -293,7 +292,19 @@ static li_status send_batch(lii_pg *q, lii_pg_batch *b)
     }
     b->is_blocked = (b->keys >= 0 && is_blocked(b, results[b->keys - 1])) || /* the put comes before its question */
                     (b->uniques >= 0 && is_blocked(b, results[b->uniques]));
+    b->doubts_lanes = b->kept_lanes >= 0 && lii_pg_is_error(results[b->kept_lanes], "22012");
     lii_pg_clear(results, b->n_calls);
+    return status;
+}
+
+/* A try fails if the row of a tenant's lane has been deleted. The next creates it, but may lose another lane's. */
+static li_status send_batch(lii_pg *q, lii_pg_batch *b)
+{
+    enum { MAX_TRIES = 10 };
+    li_status status = try_batch(q, b);
+
+    for (int n_tries = 1; b->doubts_lanes && n_tries < MAX_TRIES; n_tries++)
+        status = try_batch(q, b);
     return status;
 }
 
@@ -387,15 +398,17 @@ static li_status write_batch(lii_pg *q, lii_pg_batch *b)
         if (!may_retry(q, &failing_ms) || !lii_pg_pause(q, LII_PG_AGAIN_MS))
             return q->batch.is_doubted && b->n_calls > 0 ? LI_E_UNKNOWN : LI_E_IO;
     }
-    if (status == LI_OK)
-        atomic_store(&q->batch.failing_ms, 0);
-    return status;
+    if (status != LI_OK)
+        return status;
+    atomic_store(&q->batch.failing_ms, 0);
+    lii_pg_release_after(q, b);
+    return LI_OK;
 }
 
 /* ---- settling requests and changes */
 
 /* An event in the lane is due at due_ms. Moves next_due and the start of the next take back to include it. */
-static void lower_locked(const lii_pg *q, lii_pg_lane *lane, uint64_t due_ms, int is_new)
+void lii_pg_lower_locked(const lii_pg *q, lii_pg_lane *lane, uint64_t due_ms, int is_new)
 {
     uint64_t due = lii_pg_to_db(q, due_ms);
 
@@ -418,11 +431,11 @@ static void settle_put_locked(lii_pg *q, const lii_pg_request *r)
         const li_event_header *h = &r->events[i].header;
         lii_pg_lane *lane = &q->locked.lanes[h->lane];
 
-        if (r->status == LI_OK) {
-            lower_locked(q, lane, h->due_ms, 1);
-            continue;
-        }
-        lii_pg_leave_locked(q, h);
+        lane->n_uses--;
+        if (r->status != LI_OK)
+            lii_pg_leave_locked(q, h);
+        else if (!r->has_order_key || lii_pg_order_key(h, r->events[i].tail).len == 0)
+            lii_pg_lower_locked(q, lane, h->due_ms, 1);
     }
 }
 
@@ -445,43 +458,55 @@ static void retry_changes_locked(lii_pg *q, lii_pg_event *changes)
     *end = changes;
 }
 
+/* An event that was parked when it was leased may have been released since. */
+static uint64_t delayed_until(const lii_pg *q, const lii_pg_event *e)
+{
+    int was_parked = e->row_due >= LII_PG_PARKED && e->row_due != UINT64_MAX;
+
+    if (!was_parked)
+        return e->header.due_ms;
+    return lii_pg_from_db(q, lii_pg_to_db(q, e->header.due_ms) % LII_PG_PARKED);
+}
+
+static void settle_change_locked(lii_pg *q, const lii_pg_event *e)
+{
+    lii_pg_lane *lane = &q->locked.lanes[e->header.lane];
+
+    if (may_release_successor(q, e))
+        lii_pg_lower_locked(q, lane, LII_PG_LONG_AGO, 0);
+    if (e->change == LII_PG_DELAYED)
+        lii_pg_lower_locked(q, lane, delayed_until(q, e), 0);
+    if (e->keeps_slots && e->credit != 0)
+        lane->limits->has_kept_credit = 1;
+    if (e->keeps_slots && e->tenant_credit != 0 && !lane->tenant.has_kept_credit) {
+        lane->tenant.has_kept_credit = 1;
+        q->locked.n_kept_credits++;
+    }
+    lane->n_uses--;
+}
+
 /* Frees the batch's changes if they were written, and otherwise queues them for a retry. */
 static void settle_changes(lii_pg *q, lii_pg_batch *b, li_status status)
 {
-    uint64_t now_ms = q->host ? q->host->now_ms(q->host->engine) : 0;
+    uint64_t now_ms = lii_pg_host_ms(q);
     lii_pg_event *e, *next;
-    uint32_t lane;
-    int is_due;
 
     pthread_mutex_lock(&q->lock);
     q->locked.writing = NULL;
     if (status != LI_OK)
         retry_changes_locked(q, b->changes);
+    for (e = b->changes; e && status == LI_OK; e = e->next)
+        settle_change_locked(q, e);
     if (!b->has_postponed)
         lii_pg_note_work_locked(q, LII_PG_A_CHANGE, status, &b->error);
     pthread_mutex_unlock(&q->lock);
     if (status != LI_OK)
         return;
     for (e = b->changes; e; e = next) {
+        uint32_t lane = e->header.lane;
+        int is_due = may_release_successor(q, e) || (e->change == LII_PG_DELAYED && delayed_until(q, e) <= now_ms);
+
         next = e->next;
-        lane = e->header.lane;
-        is_due = e->change == LII_PG_DELAYED && e->header.due_ms <= now_ms;
-        if (may_release_successor(q, e)) {
-            pthread_mutex_lock(&q->lock);
-            lower_locked(q, &q->locked.lanes[lane], LII_PG_LONG_AGO, 0);
-            pthread_mutex_unlock(&q->lock);
-            is_due = 1;
-        }
-        if (e->change == LII_PG_DELAYED) {
-            pthread_mutex_lock(&q->lock);
-            lower_locked(q, &q->locked.lanes[lane], e->header.due_ms, 0);
-            pthread_mutex_unlock(&q->lock);
-        }
-        if (e->keeps_credit) {
-            pthread_mutex_lock(&q->lock);
-            q->locked.lanes[lane].limits->has_kept_credit = 1;
-            pthread_mutex_unlock(&q->lock);
-        }
         lii_free(&q->allocator, e->error);
         lii_free(&q->allocator, e);
         if (is_due && q->host && !q->is_closing)

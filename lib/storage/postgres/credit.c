@@ -64,7 +64,7 @@ static void add_function(lii_pg_call *call, int sql, const lii_pg_credit *c)
 /* A function with a limit cannot run without credits, so a failure goes to the log and to the health check. */
 static void report(lii_pg *q, const lii_pg_credit *c, li_status status, const li_error *err)
 {
-    char text[500];
+    char text[400 + LII_PG_FUNCTION_SIZE];
 
     if (status == LI_OK) {
         lii_pg_note(q, LI_QUEUE_NOTE_READABLE, NULL, NULL, "");
@@ -77,29 +77,35 @@ static void report(lii_pg *q, const lii_pg_credit *c, li_status status, const li
         lii_pg_note(q, LI_QUEUE_NOTE_UNREADABLE, NULL, NULL, text);
 }
 
+static int is_of_tenant(const lii_pg_credit *c)
+{
+    return strchr(c->name, '@') != NULL;
+}
+
+/* A take claims a tenant's slots under a lock, and the upkeep deletes its free rows. */
 static li_status ask_for_more(lii_pg *q, lii_pg_credit *c, uint64_t reserved, uint64_t timeout_ms, uint64_t *n)
 {
+    enum { AT_LOCK, AT_ROWS, AT_BORROW, N_CALLS };
+    size_t first = c->made >= reserved ? AT_BORROW : AT_ROWS;
+    PGresult *results[N_CALLS] = { NULL };
     li_error err = LI_ERROR_INIT;
-    PGresult *results[2];
-    lii_pg_call calls[2];
+    lii_pg_call calls[N_CALLS];
     li_status status;
 
-    add_function(&calls[0], LII_PG_CREDITS, c);
-    lii_pg_add_number(&calls[0], reserved);
-    add_function(&calls[1], LII_PG_BORROW, c);
-    lii_pg_add_number(&calls[1], reserved);
-    lii_pg_add_number(&calls[1], q->lending.host);
-    lii_pg_add_number(&calls[1], timeout_ms);
-    lii_pg_add_number(&calls[1], c->next);
-    if (c->made >= reserved)
-        status = lii_pg_ask(q, &q->lend, &calls[1], 1, &results[1], &err);
-    else
-        status = lii_pg_ask(q, &q->lend, calls, 2, results, &err);
+    if (is_of_tenant(c))
+        first = AT_LOCK;
+    add_function(&calls[AT_LOCK], LII_PG_AWAIT_TENANT, c);
+    add_function(&calls[AT_ROWS], LII_PG_CREDITS, c);
+    lii_pg_add_number(&calls[AT_ROWS], reserved);
+    add_function(&calls[AT_BORROW], LII_PG_BORROW, c);
+    lii_pg_add_number(&calls[AT_BORROW], reserved);
+    lii_pg_add_number(&calls[AT_BORROW], q->lending.host);
+    lii_pg_add_number(&calls[AT_BORROW], timeout_ms);
+    lii_pg_add_number(&calls[AT_BORROW], c->next);
+    status = lii_pg_ask(q, &q->lend, &calls[first], N_CALLS - first, &results[first], &err);
     report(q, c, status, &err);
-    *n = status == LI_OK ? (uint64_t)PQntuples(results[1]) : 0;
-    if (c->made < reserved)
-        lii_pg_clear(results, 1);
-    lii_pg_clear(&results[1], 1);
+    *n = status == LI_OK ? (uint64_t)PQntuples(results[AT_BORROW]) : 0;
+    lii_pg_clear(results, N_CALLS);
     if (status == LI_OK && c->made < reserved)
         c->made = reserved;
     return status;
@@ -183,6 +189,21 @@ static int has_any(const lii_pg *q)
     return 0;
 }
 
+/* A process may meet a million tenants, so it keeps only those that have credits. */
+static void forget_idle_tenants(lii_pg *q)
+{
+    uint64_t now_ms = lii_pg_clock_ms();
+    size_t n = 0;
+
+    for (size_t i = 0; i < q->lending.n; i++) {
+        const lii_pg_credit *c = &q->lending.credits[i];
+
+        if (!is_of_tenant(c) || c->held > 0 || c->is_doubted || now_ms < c->again_ms)
+            memmove(&q->lending.credits[n++], c, sizeof *c);
+    }
+    q->lending.n = n;
+}
+
 static void give_back_all(lii_pg *q)
 {
     uint64_t host = living_host(q);
@@ -196,6 +217,7 @@ static void give_back_all(lii_pg *q)
         else if (c->held > 0 || c->is_doubted)
             give_back(q, c);
     }
+    forget_idle_tenants(q);
 }
 
 void lii_pg_give_back(lii_pg *q)

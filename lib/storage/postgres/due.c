@@ -3,27 +3,27 @@
  * due time. */
 #include "storage/postgres/postgres.h"
 
-void lii_pg_note_due_lanes(lii_pg *q, const PGresult *due)
+void lii_pg_due_begin_locked(lii_pg *q)
 {
-    uint64_t now_ms = lii_pg_host_ms(q);
-    uint64_t previous_poll;
+    if (!q->locked.is_mid_pass)
+        q->locked.n_polls++;
+    q->locked.is_mid_pass = 1;
+}
 
-    pthread_mutex_lock(&q->lock);
-    previous_poll = q->locked.n_polls++;
-    for (int i = 0; i < PQntuples(due); i++) {
-        uint32_t number = lii_pg_number_of_locked(q, lii_pg_number(due, i, 0));
-        lii_pg_lane *lane;
+void lii_pg_note_due_locked(lii_pg *q, lii_pg_lane *lane, uint64_t now_ms)
+{
+    int has_stayed_due = lane->due.poll + 1 >= q->locked.n_polls;
 
-        if (number == UINT32_MAX)
-            continue;
-        lane = &q->locked.lanes[number];
-        if (lane->due.poll != previous_poll) /* the events of the last count are gone, or were not due yet */
-            lane->due.counted_ms = 0;
-        if (lane->due.poll != previous_poll || lane->due.since_ms == 0)
-            lane->due.since_ms = now_ms;
-        lane->due.poll = q->locked.n_polls;
-    }
-    pthread_mutex_unlock(&q->lock);
+    if (!has_stayed_due) /* the events of the last count are gone, or were not due yet */
+        lane->due.counted_ms = 0;
+    if (!has_stayed_due || lane->due.since_ms == 0)
+        lane->due.since_ms = now_ms;
+    lane->due.poll = q->locked.n_polls;
+}
+
+void lii_pg_due_end_locked(lii_pg *q, int is_mid_pass)
+{
+    q->locked.is_mid_pass = is_mid_pass;
 }
 
 /* A count leaves out the events of dead processes, which still have their leases. */
@@ -36,7 +36,7 @@ uint64_t lii_pg_oldest_due(void *self, uint32_t number)
 
     pthread_mutex_lock(&q->lock);
     lane = &q->locked.lanes[number];
-    if (lane->due.since_ms != 0 && lane->due.poll == q->locked.n_polls) {
+    if (lane->due.since_ms != 0 && lane->due.poll + (uint64_t)q->locked.is_mid_pass >= q->locked.n_polls) {
         int is_counted = lane->due.counted_ms != 0 && lane->due.counted_ms <= now_ms;
 
         due_ms = is_counted ? lane->due.counted_ms : lane->due.since_ms;

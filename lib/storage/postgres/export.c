@@ -1,5 +1,5 @@
 /* export.c - exports the contents of the database as JSON lines, while hosts go on using it. It reads every
- * version of the tables, and upgrades none. */
+ * version of the tables, and upgrades none. The events with an order key come last, each key's in their order. */
 #include <string.h>
 
 #include "base/format/lines.h"
@@ -48,26 +48,34 @@ static li_status one_event(exporter *x, const PGresult *result, int row)
     return write_line(x);
 }
 
-/* Each page is a transaction of its own, because a long one would keep VACUUM from removing finished events. */
-static li_status each_event(exporter *x, li_error *err)
+/* Each page is a transaction of its own, because a long one would keep VACUUM from removing finished events. The next page
+ * begins after the bytes and the number in the last two columns. */
+static li_status each_event(exporter *x, int sql, li_error *err)
 {
-    li_status status = LI_OK;
-    PGresult *result;
-    lii_pg_call call;
-    uint64_t key = 0;
-    int i, rows;
+    enum { AT_OPTIONS, AT_PAGE, N_CALLS };
+    enum { ORDER_KEY = 12, POSITION = 13 };
+    PGresult *results[N_CALLS];
+    lii_pg_call calls[N_CALLS];
+    PGresult *previous = NULL;
+    li_status status;
+    int rows = 0;
 
+    lii_pg_call_init(&calls[AT_OPTIONS], LII_PG_OPTIONS);
     do {
-        lii_pg_call_init(&call, LII_PG_EXPORT);
-        lii_pg_add_number(&call, key);
-        status = lii_pg_ask(x->q, &x->q->keep, &call, 1, &result, err);
-        rows = status == LI_OK ? PQntuples(result) : 0;
-        for (i = 0; i < rows && status == LI_OK; i++) {
-            key = lii_pg_number(result, i, 0);
-            status = one_event(x, result, i);
-        }
-        lii_pg_clear(&result, 1);
+        li_slice order_key = previous ? lii_pg_bytes(previous, rows - 1, ORDER_KEY) : LII_S("");
+
+        lii_pg_call_init(&calls[AT_PAGE], sql);
+        lii_pg_add_bytes(&calls[AT_PAGE], order_key.ptr, order_key.len);
+        lii_pg_add_number(&calls[AT_PAGE], previous ? lii_pg_number(previous, rows - 1, POSITION) : 0);
+        status = lii_pg_ask(x->q, &x->q->keep, calls, N_CALLS, results, err);
+        PQclear(results[AT_OPTIONS]);
+        PQclear(previous);
+        previous = results[AT_PAGE];
+        rows = status == LI_OK ? PQntuples(previous) : 0;
+        for (int i = 0; i < rows && status == LI_OK; i++)
+            status = one_event(x, previous, i);
     } while (rows > 0 && status == LI_OK);
+    PQclear(previous);
     return status;
 }
 
@@ -113,7 +121,9 @@ li_status li_postgres_export(const char *uri, size_t uri_len,
     if (status != LI_OK)
         return status;
     lii_buf_init(&x.line, &x.q->allocator);
-    status = each_event(&x, err);
+    status = each_event(&x, LII_PG_EXPORT, err);
+    if (status == LI_OK && x.q->version >= LII_PG_HAS_TENANTS)
+        status = each_event(&x, LII_PG_EXPORT_ORDERED, err);
     if (status == LI_OK)
         status = each_setting(&x, err);
     if (status == LI_OK && x.q->version >= LII_PG_HAS_MESSAGES)

@@ -4,7 +4,8 @@
  *
  * After a lock timeout, commit.c hands the batch to this file, which bisects it until the blocked put is alone. That
  * put is then held: its caller has no result yet, but a flush does not wait for it. The keeper's thread retries the
- * held puts in turn, by making each a request again. They are committed and answered like all other requests. */
+ * held puts in turn, by making each a request again. They are committed and answered like all other requests.
+ * A later put with the order key of a held one counts as blocked too. */
 #include <string.h>
 
 #include "base/list.h"
@@ -161,12 +162,32 @@ void lii_pg_holding_begin(lii_pg *q)
     pthread_mutex_unlock(&q->lock);
 }
 
+/* The retries have rotated the held puts, and newer ones may wait for a commit. All puts return to their first order. */
+static void ask_in_order_locked(lii_pg *q)
+{
+    lii_pg_request *r = q->locked.held.first;
+    lii_pg_request **link = &q->locked.first;
+
+    q->locked.held.first = r->next;
+    if (!r->next)
+        q->locked.held.last = NULL;
+    while (*link && (*link)->number < r->number)
+        link = &(*link)->next;
+    if (!*link) {
+        lii_pg_ask_locked(q, r);
+        return;
+    }
+    r->next = *link;
+    *link = r;
+    q->locked.asked++;
+}
+
 void lii_pg_holding_end(lii_pg *q)
 {
     pthread_mutex_lock(&q->lock);
     q->locked.held.closed_ms = lii_pg_clock_ms();
     while (q->locked.held.first)
-        ask_again_locked(q);
+        ask_in_order_locked(q);
     q->locked.held.retried = NULL;
     q->locked.held.n = 0;
     pthread_mutex_unlock(&q->lock);

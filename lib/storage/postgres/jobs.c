@@ -9,25 +9,32 @@
 typedef struct lane_question {
     lii_pg_call call;
     lii_buf arrays[2];
+    li_status status; /* of the search for that ID */
 } lane_question;
 
 static void begin_question(lii_pg *q, int sql, uint32_t number, lane_question *question)
 {
+    uint32_t id;
+
     lii_pg_flush(q); /* a put may be about to give the lane its ID */
+    question->status = lii_pg_current_id(q, number, &id);
     lii_pg_call_init(&question->call, sql);
     lii_pg_add_free(q, &question->call, question->arrays);
-    lii_pg_add_number(&question->call, lii_pg_id_of_lane(q, number));
+    lii_pg_add_number(&question->call, id);
 }
 
 static li_status end_question(lii_pg *q, lane_question *question, PGresult **result)
 {
-    li_status status = lii_pg_search(q, &question->call, result);
+    li_status status = question->status;
 
+    *result = NULL;
+    if (status == LI_OK)
+        status = lii_pg_search(q, &question->call, result);
     lii_pg_end_free(question->arrays);
     return status;
 }
 
-/* A parked successor is counted and listed as scheduled, so it must not look due. */
+/* A parked event is counted and listed as scheduled, so it must not look due. */
 static uint64_t shown_due(const lii_pg *q, uint64_t row_due)
 {
     enum { SOON_MS = 1000 };
@@ -59,7 +66,7 @@ li_status lii_pg_count_states(void *self, uint32_t number, uint64_t now_ms, li_q
     return status;
 }
 
-/* The row has ENTRY_COLUMNS. */
+/* The row has ENTRY_COLUMNS. LII_PG_GET_EVENT adds the ID of the event that it waits for. */
 static void visit_entry(lii_pg *q, const PGresult *result, int row, uint32_t number, li_queue_visitor each, void *user)
 {
     li_queue_entry entry = { .size = sizeof entry };
@@ -78,6 +85,8 @@ static void visit_entry(lii_pg *q, const PGresult *result, int row, uint32_t num
     entry.tail = lii_pg_bytes(result, row, 9).ptr;
     entry.error = lii_pg_bytes(result, row, 10);
     entry.is_leased = lii_pg_number(result, row, 11) != 0;
+    if (PQnfields(result) > 12 && !PQgetisnull(result, row, 12))
+        memcpy(entry.waits_for.bytes, lii_pg_bytes(result, row, 12).ptr, sizeof entry.waits_for.bytes);
     if (lii_pg_number(result, row, 1) == lii_pg_number(result, row, 3)) /* it is not in the index event_moved */
         lii_pg_remember_row(q, &h->id, lii_pg_number(result, row, 0));
     each(user, &entry);
@@ -138,6 +147,7 @@ li_status lii_pg_get(void *self, uint32_t number, const li_id *id, li_queue_visi
 
 static void begin_tenants_question(lii_pg *q, int sql, const char *function, uint64_t now_ms, lane_question *question)
 {
+    question->status = LI_OK;
     lii_pg_call_init(&question->call, sql);
     lii_pg_add_free(q, &question->call, question->arrays);
     lii_pg_add_bytes(&question->call, function, strlen(function));

@@ -88,11 +88,12 @@ static int skip_failed_question(lii_pg *q, const heartbeat *h, const li_error *e
     return 0;
 }
 
-/* After a timeout, no result shows which question was slow. These two read the events, and also run outside heartbeats. */
+/* After a timeout, no result shows which question was slow. These read the events, and also run outside heartbeats. */
 static void skip_slow_questions(lii_pg *q, const li_error *err)
 {
     skip_question(q, LII_PG_DUE_LANES, err);
     q->keeping.n_skips[LII_PG_FEW_COUNTS] = SKIPS;
+    q->keeping.n_skips[LII_PG_DUE_FIRST] = SKIPS;
 }
 
 void lii_pg_beat_call(lii_pg *q, lii_pg_call *call, lii_buf *running)
@@ -310,18 +311,14 @@ static void add_questions(lii_pg *q, heartbeat *h, lii_buf arrays[2])
         lii_pg_call_init(&h->calls[h->n++], LII_PG_HEALTH);
     if (h->is_count_due && is_count_quick(q))
         lii_pg_few_counts_call(q, &h->calls[h->n++]);
-    lii_pg_look_calls(q, &h->calls[h->n], arrays);
-    h->n += LII_PG_LOOK_CALLS;
+    h->n += lii_pg_look_calls(q, &h->calls[h->n], arrays);
     leave_out_failed(q, h);
 }
 
 /* Returns NULL if the question was left out. */
 static const PGresult *result_of(const heartbeat *h, int sql)
 {
-    for (size_t i = 0; i < h->n; i++)
-        if (h->calls[i].sql == sql)
-            return h->results[i];
-    return NULL;
+    return lii_pg_result_of(h->calls, h->results, h->n, sql);
 }
 
 /* A count that is due, but was not part of the heartbeat, runs on a separate connection. */
@@ -334,7 +331,7 @@ static void read_answers(lii_pg *q, const heartbeat *h, uint64_t asked_ms)
 
     if (lanes)
         lii_pg_read_lanes(q, lanes, NULL);
-    lii_pg_read_look(q, result_of(h, LII_PG_DUE_LANES), result_of(h, LII_PG_NEWS), asked_ms, 1);
+    lii_pg_read_look(q, h->calls, h->results, h->n, asked_ms, 1);
     if (keys)
         lii_pg_read_keys(q, keys, asked_ms);
     if (health)
@@ -392,7 +389,11 @@ void lii_pg_beat(lii_pg *q)
     if (has_keeper && q->keeping.obstacle_ms == 0)
         lii_pg_reconcile(q);
     lii_pg_raise_oldest(q);
+    if (!has_keeper)
+        lii_pg_look_for_first_use(q);
     lii_pg_limits_tend(q);
+    lii_pg_forget_unopened(q);
+    lii_pg_sweep_tenants(q);
     if (has_keeper)
         lii_pg_vacuum(q);
     else

@@ -10,6 +10,7 @@ void lii_pg_hosts_read(lii_pg *q, const PGresult *result);               /* that
 
 /* ---- upkeep.c */
 void lii_pg_raise_oldest(lii_pg *q);
+void lii_pg_sweep_tenants(lii_pg *q);
 void lii_pg_vacuum(lii_pg *q);
 void lii_pg_forget_old_rows(lii_pg *q);
 

@@ -4,15 +4,23 @@
 
 #include "storage/postgres/postgres.h"
 
-/* The part of all submit functions that checks the function and the payload, and sets `number` to the lane's ID. */
+/* The part of all submit functions that checks the function and the payload, and sets `number` to the lane's ID. For a tenant it
+ * sets `number` to 0 and `lane_name` to the name, and a trigger finds the lane (tenant_sql.c). \x40 is the at sign. */
 #define SUBMIT_FINDS_LANE \
     "    IF function !~ '^[a-zA-Z0-9_-]{1,64}(:[a-zA-Z0-9$_-]{1,128})?$' THEN\n" \
-    "        RAISE invalid_parameter_value USING MESSAGE = format('%L is not NAME or NAME:QUALIFIER of a function', left(function, 200));\n" \
+    "        IF function !~ E'^[a-zA-Z0-9_-]{1,64}(:[a-zA-Z0-9$_-]{1,128})?\\x40[a-zA-Z0-9 ._:/=+\\x40-][a-zA-Z0-9 ._:/=+\\x40-]{0,255}$' THEN\n" \
+    "            RAISE invalid_parameter_value USING MESSAGE = format('%L is not NAME or NAME:QUALIFIER of a function', left(function, 200)),\n" \
+    "                HINT = E'The name may end in \\x40TENANT, with 1 to 256 letters, digits, spaces and ._:/=+-\\x40';\n" \
+    "        END IF;\n" \
+    "        lane_name := convert_to(function, 'UTF8');\n" \
+    "        number := 0;\n" \
     "    END IF;\n" \
     "    IF octet_length(payload::text) > 1048576 THEN\n" \
     "        RAISE program_limit_exceeded USING MESSAGE = 'the payload of an event has at most 1048576 bytes';\n" \
     "    END IF;\n" \
-    "    SELECT id INTO number FROM @.lane WHERE name = convert_to(function, 'UTF8');\n" \
+    "    IF number IS NULL THEN\n" \
+    "        SELECT id INTO number FROM @.lane WHERE name = convert_to(function, 'UTF8');\n" \
+    "    END IF;\n" \
     "    IF number IS NULL THEN\n" \
     "        INSERT INTO @.lane (name) VALUES (convert_to(function, 'UTF8'))\n" \
     "            ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id INTO number;\n" \
@@ -24,48 +32,74 @@ const char lii_pg_sql_submit[] =
     "CREATE OR REPLACE FUNCTION @.submit(function text, payload json, delay interval DEFAULT '0') RETURNS uuid LANGUAGE plpgsql AS $$\n"
     "DECLARE\n"
     "    number integer;\n"
+    "    lane_name bytea;\n"
     "    made uuid := gen_random_uuid();\n"
     "    now_ms bigint := extract(epoch FROM clock_timestamp()) * 1000;\n"
     "    due_ms bigint := now_ms + extract(epoch FROM delay) * 1000;\n"
-    "BEGIN\n" SUBMIT_FINDS_LANE "    INSERT INTO @.event (lane, id, accepted, due, payload)\n"
-    "        VALUES (number, made, greatest(due_ms, now_ms), due_ms, convert_to(payload::text, 'UTF8'));\n"
+    "BEGIN\n" SUBMIT_FINDS_LANE "    INSERT INTO @.event (lane, record, id, accepted, due, payload)\n"
+    "        VALUES (number, lane_name, made, greatest(due_ms, now_ms), due_ms, convert_to(payload::text, 'UTF8'));\n"
     "    RETURN made;\n"
     "END $$;\n";
 
-/* The tail of an event with the key `wanted` is LI_TAIL_UNIQUE_KEY, in little-endian order. */
-#define KEY_TAIL \
-    "set_byte(set_byte(decode('0600000000000000', 'hex'), 4, length(wanted) % 256), 5, length(wanted) / 256) || wanted"
-#define SUBMIT_WITH_KEY(parameters, checks, tail) \
-    "CREATE OR REPLACE FUNCTION @.submit(function text, payload json, delay interval, " parameters ") RETURNS uuid\n" \
+/* An entry of a tail, in little-endian order. The tag has two hexadecimal digits. */
+#define TAIL_ENTRY(tag, bytes) \
+    "set_byte(set_byte(decode('" tag "00000000000000', 'hex'), 4, length(" bytes ") % 256), 5, length(" bytes ") / 256) || " bytes
+#define KEY_TAIL TAIL_ENTRY("06", "wanted") /* LI_TAIL_UNIQUE_KEY */
+#define REPLACE_TAIL "decode(CASE WHEN replaces THEN '080000000100000031' ELSE '' END, 'hex') ||\n            " KEY_TAIL
+#define CHECK_KEY(name, bytes) \
+    "    IF length(" bytes ") NOT BETWEEN 1 AND 256 THEN\n" \
+    "        RAISE invalid_parameter_value USING MESSAGE = format('" name " must have 1 to 256 bytes, but has %s', length(" bytes "));\n" \
+    "    END IF;\n"
+#define CHECK_REPLACES \
+    "    IF replaces AND wanted IS NULL THEN\n" \
+    "        RAISE invalid_parameter_value USING MESSAGE = 'a submit that replaces a job needs that job''s unique_key';\n" \
+    "    END IF;\n"
+#define SUBMIT_WITH_KEY(parameters, variables, checks, columns, values) \
+    "CREATE OR REPLACE FUNCTION @.submit(" parameters ") RETURNS uuid\n" \
     "    LANGUAGE plpgsql AS $$\n" \
     "DECLARE\n" \
-    "    wanted bytea := convert_to(submit.unique_key, 'UTF8');\n" \
+    "    wanted bytea := convert_to(submit.unique_key, 'UTF8');\n" variables \
     "    number integer;\n" \
+    "    lane_name bytea;\n" \
     "    made uuid;\n" \
     "    now_ms bigint := floor(extract(epoch FROM clock_timestamp()) * 1000);\n" \
     "    due_ms bigint := now_ms + coalesce(extract(epoch FROM delay), 0) * 1000;\n" \
-    "BEGIN\n" checks "    IF length(wanted) NOT BETWEEN 1 AND 256 THEN\n" \
-    "        RAISE invalid_parameter_value USING MESSAGE = format('unique_key must have 1 to 256 bytes, but has %s', length(wanted));\n" \
-    "    END IF;\n" SUBMIT_FINDS_LANE "    INSERT INTO @.event (lane, id, accepted, due, payload, unique_key, tail)\n" \
-    "        VALUES (number, gen_random_uuid(), greatest(due_ms, now_ms), due_ms, convert_to(submit.payload::text, 'UTF8'), wanted,\n" \
-    "            " tail ") RETURNING id INTO made;\n" \
+    "BEGIN\n" checks CHECK_KEY("unique_key", "wanted") SUBMIT_FINDS_LANE \
+    "    INSERT INTO @.event (lane, record, id, accepted, due, payload, unique_key, " columns ")\n" \
+    "        VALUES (number, lane_name, gen_random_uuid(), greatest(due_ms, now_ms), due_ms, convert_to(submit.payload::text, 'UTF8'), wanted,\n" \
+    "            " values ") RETURNING id INTO made;\n" \
     "    RETURN made;\n" \
     "END $$;\n"
 
 /* submit with a unique key, which the triggers below judge. Each form is a function of its own, so that grants
- * on the others, and views that use them, stay valid. The first form of earlier releases works with them too, so
- * an upgrade leaves it alone. */
-const char lii_pg_sql_submit_unique[] = SUBMIT_WITH_KEY("unique_key text", "", KEY_TAIL);
-const char lii_pg_sql_submit_replacing[] = SUBMIT_WITH_KEY(
-    "unique_key text, replaces boolean",
-    "    IF replaces AND wanted IS NULL THEN\n"
-    "        RAISE invalid_parameter_value USING MESSAGE = 'a submit that replaces a job needs that job''s unique_key';\n"
-    "    END IF;\n",
-    "decode(CASE WHEN replaces THEN '080000000100000031' ELSE '' END, 'hex') ||\n            " KEY_TAIL);
+ * on the others, and views that use them, stay valid. */
+const char lii_pg_sql_submit_unique[] =
+    SUBMIT_WITH_KEY("function text, payload json, delay interval, unique_key text", "", "", "tail", KEY_TAIL);
+const char lii_pg_sql_submit_replacing[] =
+    SUBMIT_WITH_KEY("function text, payload json, delay interval, unique_key text, replaces boolean", "",
+                    CHECK_REPLACES, "tail", REPLACE_TAIL);
 
-#define QUOTED(number) #number
-#define TEXT_OF(macro) QUOTED(macro)
-#define PARKED TEXT_OF(LII_PG_PARKED)
+/* submit with an order key, whose optional parameters can be passed by name. A call without that key may fit another form too.
+ * PostgreSQL would refuse it as ambiguous if the types were the same, but it prefers text to a domain. 0b is LI_TAIL_ORDER_KEY. */
+const char lii_pg_sql_name_domain[] = "DO $$ BEGIN\n"
+                                      "    IF to_regtype('@.function_name') IS NULL THEN\n"
+                                      "        CREATE DOMAIN @.function_name AS text;\n"
+                                      "    END IF;\n"
+                                      "END $$;\n";
+const char lii_pg_sql_submit_ordered[] = SUBMIT_WITH_KEY(
+    "function @.function_name, payload json, delay interval DEFAULT '0', unique_key text DEFAULT NULL,\n"
+    "    replaces boolean DEFAULT false, order_key text DEFAULT NULL",
+    "    ordered bytea := convert_to(submit.order_key, 'UTF8');\n",
+    CHECK_REPLACES CHECK_KEY(
+        "order_key",
+        "ordered") "    IF replaces AND ordered IS NOT NULL THEN\n"
+                   "        RAISE invalid_parameter_value USING MESSAGE = 'a submit that replaces a job must not have an order_key';\n"
+                   "    END IF;\n",
+    "order_key, tail",
+    "ordered, nullif(coalesce(" REPLACE_TAIL
+    ", '') ||\n            coalesce(" TAIL_ENTRY("0b", "ordered") ", ''), '')");
+
+#define PARKED LII_PG_TEXT_OF(LII_PG_PARKED)
 
 /* The first bytes of the tail of an event that replaces: LI_TAIL_REPLACE, in little-endian order. */
 #define REPLACE_TAG "decode('0800', 'hex')"
@@ -104,7 +138,7 @@ const char lii_pg_sql_successors[] =
     "            WHERE successor IN (OLD.key, -OLD.key);\n"
     "        IF FOUND THEN RETURN NULL; END IF;\n"
     "    END IF;\n"
-    "    UPDATE @.event SET due = due % " PARKED " WHERE key = abs(OLD.successor);\n"
+    "    UPDATE @.event SET due = due - due / " PARKED " % 2 * " PARKED " WHERE key = abs(OLD.successor);\n"
     "    RETURN NULL;\n"
     "END $$;\n"
     "DO $$ BEGIN\n"
@@ -161,18 +195,13 @@ const char lii_pg_sql_put_unique[] =
     "    END LOOP;\n"
     "END $$;\n";
 
-/* A role that may only call submit() needs no further grants for these triggers. The planner's statistics know nothing
- * of a transaction's own rows, so it would read all of them for each. */
-#define AS_OWNER \
-    "SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off"
-
 /* Runs before an event with a key is inserted. A host's event becomes the successor of a cancelled holder.
  *
  * An event of submit(), which has no sum, gets a provisional key until the commit: a random token of its transaction, the key
  * that it wants, a zero byte and its ID. The token begins with 255, which no key in UTF-8 does. So an open transaction locks no
  * key and no event. If the event looks like a duplicate now, it shows the holder's ID meanwhile, which submit() returns. */
 const char lii_pg_sql_before_key[] =
-    "CREATE OR REPLACE FUNCTION @.follow_cancelled() RETURNS trigger LANGUAGE plpgsql " AS_OWNER " AS $$\n"
+    "CREATE OR REPLACE FUNCTION @.follow_cancelled() RETURNS trigger LANGUAGE plpgsql " LII_PG_AS_OWNER " AS $$\n"
     "DECLARE\n"
     "    token text := nullif(current_setting('lambdainvoke.submits', true), '');\n"
     "    prefix bytea;\n"
@@ -237,7 +266,7 @@ const char lii_pg_sql_before_key[] =
  *
  * Of the events with one key, only the first and the last that replaces count. Applying all would take quadratic time. */
 const char lii_pg_sql_key_at_commit[] =
-    "CREATE OR REPLACE FUNCTION @.take_key() RETURNS trigger LANGUAGE plpgsql " AS_OWNER " AS $$\n"
+    "CREATE OR REPLACE FUNCTION @.take_key() RETURNS trigger LANGUAGE plpgsql " LII_PG_AS_OWNER " AS $$\n"
     "DECLARE\n"
     "    token bytea := substring(NEW.unique_key FOR 16);\n"
     "    has_old_snapshot boolean := current_setting('transaction_isolation') IN ('repeatable read', 'serializable');\n"
@@ -249,6 +278,9 @@ const char lii_pg_sql_key_at_commit[] =
     "BEGIN\n"
     "    IF NOT EXISTS (SELECT FROM @.event WHERE unique_key = NEW.unique_key) THEN\n"
     "        RETURN NULL;\n"
+    "    END IF;\n"
+    "    IF current_setting('lambdainvoke.has_new_lanes', true) = 'on' THEN\n"
+    "        PERFORM @.create_lanes();\n"
     "    END IF;\n"
     "    PERFORM set_config('lambdainvoke.submits', '', true), set_config('lock_timeout', '250ms', true);\n"
     "    LOOP BEGIN\n"

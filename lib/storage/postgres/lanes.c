@@ -1,5 +1,5 @@
-/* lanes.c - finds lanes by name, by this host's number for them and by their ID in the database. It also counts their
- * events, and tells the engine the idempotency keys that other hosts have accepted. */
+/* lanes.c - learns the lanes that other hosts have created, and counts the events of all lanes. It also tells the engine
+ * the idempotency keys that other hosts have accepted. */
 #include <poll.h>
 #include <string.h>
 
@@ -7,36 +7,6 @@
 
 /* Queries for new idempotency keys overlap by this much, because commits take time and clocks differ. */
 enum { OVERLAP_MS = 3000 };
-
-li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *number)
-{
-    uintptr_t known = (uintptr_t)lii_table_get(&q->locked.names, name, len);
-    lii_pg_lane *lanes;
-    char *copy;
-
-    if (known) {
-        *number = (uint32_t)(known - 1);
-        return LI_OK;
-    }
-    lanes = lii_grow(&q->allocator, q->locked.lanes, &q->locked.cap_lanes, q->locked.n_lanes + 1, sizeof *lanes);
-    if (!lanes)
-        return LI_E_NOMEM;
-    q->locked.lanes = lanes;
-    copy = lii_copy_text(&q->allocator, name, len);
-    if (!copy ||
-        lii_table_put(&q->locked.names, copy, len, (void *)(uintptr_t)(q->locked.n_lanes + 1), NULL) != LI_OK) {
-        lii_free(&q->allocator, copy);
-        return LI_E_NOMEM;
-    }
-    lanes = &q->locked.lanes[q->locked.n_lanes];
-    memset(lanes, 0, sizeof *lanes);
-    lanes->name = copy;
-    lanes->name_len = (uint32_t)len;
-    lanes->first_until_ms = UINT64_MAX;
-    lanes->due_before_take = UINT64_MAX;
-    *number = (uint32_t)q->locked.n_lanes++;
-    return LI_OK;
-}
 
 /* Subtracts an event from the counts. They stop at 0, because another host's event may not have been counted yet. */
 void lii_pg_leave_locked(lii_pg *q, const li_event_header *h)
@@ -55,57 +25,30 @@ void lii_pg_leave_locked(lii_pg *q, const li_event_header *h)
         lane->oldest_ms = 0;
 }
 
-/* Returns the number of the lane with this database ID, or UINT32_MAX if it is unknown. */
-uint32_t lii_pg_number_of_locked(const lii_pg *q, uint64_t id)
-{
-    if (id < q->locked.cap_by_id && q->locked.by_id[id])
-        return q->locked.by_id[id] - 1;
-    return UINT32_MAX;
-}
-
-li_status lii_pg_know_lane_locked(lii_pg *q, uint64_t id, li_slice name)
-{
-    uint32_t number, *by_id;
-    uint32_t cap = q->locked.cap_by_id ? q->locked.cap_by_id : 64;
-    li_status status;
-
-    while (cap <= id)
-        cap *= 2;
-    if (cap != q->locked.cap_by_id) {
-        by_id = lii_realloc(&q->allocator, q->locked.by_id, cap * sizeof *by_id);
-        if (!by_id)
-            return LI_E_NOMEM;
-        memset(by_id + q->locked.cap_by_id, 0, (cap - q->locked.cap_by_id) * sizeof *by_id);
-        q->locked.by_id = by_id;
-        q->locked.cap_by_id = cap;
-    }
-    status = lii_pg_lane_locked(q, name.ptr, name.len, &number);
-    if (status != LI_OK)
-        return status;
-    q->locked.by_id[id] = number + 1;
-    q->locked.lanes[number].id = (uint32_t)id;
-    return LI_OK;
-}
-
+/* A lane may have been committed after one with a higher ID, so the call goes back to an ID that is still unknown. */
 void lii_pg_lanes_call(lii_pg *q, lii_pg_call *call)
 {
     lii_pg_call_init(call, LII_PG_LANES);
-    lii_pg_add_number(call, q->keeping.last_lane);
+    lii_pg_add_number(call, q->keeping.unknown_lane ? q->keeping.unknown_lane - 1 : q->keeping.last_lane);
 }
 
 li_status lii_pg_read_lanes(lii_pg *q, const PGresult *result, li_error *err)
 {
-    li_status status = LI_OK;
+    int n_rows = PQntuples(result);
+    int has_late_lane = 0;
 
     pthread_mutex_lock(&q->lock);
-    for (int i = 0; status == LI_OK && i < PQntuples(result); i++) {
-        status = lii_pg_know_lane_locked(q, lii_pg_number(result, i, 0), lii_pg_bytes(result, i, 1));
-        if (status == LI_OK)
-            q->keeping.last_lane = lii_pg_number(result, i, 0);
-    }
+    for (int i = 0; i < n_rows && lii_pg_number(result, i, 0) < q->keeping.last_lane; i++)
+        if (lii_pg_number_of_locked(q, lii_pg_number(result, i, 0)) == UINT32_MAX)
+            has_late_lane = 1;
     pthread_mutex_unlock(&q->lock);
-    if (status != LI_OK)
+    if (lii_pg_know_lanes(q, result) != LI_OK)
         return lii_no_memory(err, "the lanes of the queue");
+    if (has_late_lane)
+        q->keeping.counted_lane = 0;
+    if (n_rows > 0)
+        q->keeping.last_lane = lii_pg_number(result, n_rows - 1, 0);
+    q->keeping.unknown_lane = 0;
     return LI_OK;
 }
 
@@ -146,13 +89,13 @@ static void take_counts_locked(lii_pg *q, const PGresult *result)
     q->locked.events = q->locked.bytes = 0;
     for (i = 0; i < PQntuples(result); i++) {
         number = lii_pg_number_of_locked(q, lii_pg_number(result, i, 0));
+        q->locked.events += lii_pg_number(result, i, 1);
+        q->locked.bytes += lii_pg_number(result, i, 2);
         if (number == UINT32_MAX)
             continue;
         q->locked.lanes[number].events = lii_pg_number(result, i, 1);
         q->locked.lanes[number].bytes = lii_pg_number(result, i, 2);
         q->locked.lanes[number].oldest_ms = lii_pg_from_db(q, lii_pg_number(result, i, 3));
-        q->locked.events += lii_pg_number(result, i, 1);
-        q->locked.bytes += lii_pg_number(result, i, 2);
     }
     for (const lii_pg_request *r = q->locked.held.first; r; r = r->next)
         lii_pg_count_put_locked(q, r);
@@ -161,10 +104,12 @@ static void take_counts_locked(lii_pg *q, const PGresult *result)
 int lii_pg_tell_lane(lii_pg *q, uint32_t number)
 {
     const li_queue_host *host = q->host;
-    const char *name;
+    char copy[LII_PG_FUNCTION_SIZE];
+    const char *name = NULL;
 
     pthread_mutex_lock(&q->lock);
-    name = q->locked.lanes[number].is_asked_for ? NULL : q->locked.lanes[number].name;
+    if (!q->locked.lanes[number].is_asked_for)
+        name = lii_pg_lane_name_locked(&q->locked.lanes[number], copy);
     pthread_mutex_unlock(&q->lock);
     if (!name || !host->found)
         return 0;
@@ -172,21 +117,23 @@ int lii_pg_tell_lane(lii_pg *q, uint32_t number)
     return 1;
 }
 
-/* Makes the engine open the lanes in which a count has found events. An unknown lane may have been committed after one
- * with a higher ID, so the next heartbeat then reads the lanes again from there. */
+/* Makes the engine open the lanes in which a count has found events. Those of tenants wait until a poll finds them due. */
 static void tell_lanes(lii_pg *q, const PGresult *result)
 {
     for (int i = 0; i < PQntuples(result) && atomic_load(&q->has_keeper); i++) {
         uint64_t id = lii_pg_number(result, i, 0);
+        int is_lowest = q->keeping.unknown_lane == 0 || id < q->keeping.unknown_lane;
         uint32_t number;
+        int has_tenant;
 
         pthread_mutex_lock(&q->lock);
         number = lii_pg_number_of_locked(q, id);
+        has_tenant = number != UINT32_MAX && q->locked.lanes[number].tenant_at > 0;
         pthread_mutex_unlock(&q->lock);
-        if (number != UINT32_MAX)
+        if (number != UINT32_MAX && !has_tenant)
             lii_pg_tell_lane(q, number);
-        else if (id > 0 && id <= q->keeping.last_lane)
-            q->keeping.last_lane = id - 1;
+        if (number == UINT32_MAX && id <= q->keeping.last_lane && is_lowest)
+            q->keeping.unknown_lane = id;
     }
 }
 
@@ -342,6 +289,24 @@ void lii_pg_keys_call(lii_pg *q, lii_pg_call *call)
         lii_pg_add_number(call, lii_pg_keys_since(q));
 }
 
+/* Returns the number of the key's lane, or UINT32_MAX if the engine is not to get the key. A key would keep a tenant's lane
+ * from being forgotten, and a put finds it anyway. So only a host on a virtual clock gets those of tenants. */
+static uint32_t lane_for_key(lii_pg *q, uint64_t id, uint64_t accepted_ms)
+{
+    uint32_t number;
+    lii_pg_lane *lane;
+
+    pthread_mutex_lock(&q->lock);
+    number = lii_pg_number_of_locked(q, id);
+    lane = number != UINT32_MAX ? &q->locked.lanes[number] : NULL;
+    if (lane && lane->tenant_at > 0 && q->sharing)
+        number = UINT32_MAX;
+    else if (lane && accepted_ms > lane->key_ms)
+        lane->key_ms = accepted_ms;
+    pthread_mutex_unlock(&q->lock);
+    return number;
+}
+
 li_status lii_pg_read_keys(lii_pg *q, const PGresult *result, uint64_t asked_ms)
 {
     const li_queue_host *host = q->host;
@@ -354,12 +319,10 @@ li_status lii_pg_read_keys(lii_pg *q, const PGresult *result, uint64_t asked_ms)
 
     q->keeping.told_ms = asked_ms > OVERLAP_MS ? asked_ms - OVERLAP_MS : 0;
     for (int i = 0; status == LI_OK && i < PQntuples(result); i++) {
-        pthread_mutex_lock(&q->lock);
-        number = lii_pg_number_of_locked(q, lii_pg_number(result, i, 0));
-        pthread_mutex_unlock(&q->lock);
         key = lii_pg_bytes(result, i, 1);
         memcpy(id.bytes, lii_pg_bytes(result, i, 2).ptr, sizeof id.bytes);
         accepted_ms = lii_pg_from_db(q, lii_pg_number(result, i, 3));
+        number = lane_for_key(q, lii_pg_number(result, i, 0), accepted_ms);
         /* A key from before the host's clock began would last too long there. The database still checks it. */
         if (number != UINT32_MAX && (accepted_ms != LII_PG_LONG_AGO || !q->sharing))
             status =
@@ -368,13 +331,35 @@ li_status lii_pg_read_keys(lii_pg *q, const PGresult *result, uint64_t asked_ms)
     return status;
 }
 
+/* Learns the lanes of the tenants that have events, and releases the order keys that nobody has released yet. */
+static li_status load_tenants(lii_pg *q, li_error *err)
+{
+    enum { AT_OPTIONS, AT_LANES, N_CALLS };
+    PGresult *results[N_CALLS];
+    lii_pg_call calls[N_CALLS];
+    li_status status;
+
+    if (!q->is_reader)
+        lii_pg_release_any(q, &q->keep);
+    lii_pg_call_init(&calls[AT_OPTIONS], LII_PG_OPTIONS);
+    lii_pg_call_init(&calls[AT_LANES], LII_PG_USED_TENANTS);
+    lii_pg_add_number(&calls[AT_LANES], q->sharing ? INT64_MAX : 0);
+    status = lii_pg_ask(q, &q->keep, calls, N_CALLS, results, err);
+    if (status == LI_OK && lii_pg_know_lanes(q, results[AT_LANES]) != LI_OK)
+        status = lii_no_memory(err, "the lanes of the queue");
+    lii_pg_clear(results, N_CALLS);
+    return status;
+}
+
 li_status lii_pg_lanes_load(lii_pg *q, li_error *err)
 {
     uint64_t asked_ms = lii_pg_host_ms(q);
-    li_status status = lii_pg_count(q, err);
+    li_status status = atomic_load(&q->allows_tenants) ? load_tenants(q, err) : LI_OK;
     PGresult *result;
     lii_pg_call call;
 
+    if (status == LI_OK)
+        status = lii_pg_count(q, err);
     if (status != LI_OK)
         return status;
     lii_pg_keys_call(q, &call);

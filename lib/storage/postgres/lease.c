@@ -73,6 +73,13 @@ void lii_pg_lease_end_locked(lii_pg *q, lii_pg_event *e)
     q->locked.free_slot = e->slot;
 }
 
+lii_pg_lane *lii_pg_lane_of_slot_locked(const lii_pg *q, uint32_t slot)
+{
+    const lii_pg_event *e = q->locked.slots[slot].event;
+
+    return e && !e->prev ? &q->locked.lanes[e->header.lane] : NULL;
+}
+
 void lii_pg_lease_fill(const lii_pg_event *e, uint64_t token, li_lease *lease)
 {
     memset(lease, 0, sizeof *lease);

@@ -6,14 +6,15 @@
  * holds for all of them. A host tells its takes which of its own slots have ended, because their acks may not be committed yet.
  *
  * A slice is a row of `rate` that counts the starts in a 64th of the period, as if all were at the time of the last. One host at
- * a time changes a function's slices. Another does not wait for it, but tries again soon. */
+ * a time changes a function's slices. Another does not wait for it, but tries again soon.
+ *
+ * take_tenants.c does the same for the limits of tenants, whose rows have the name NAME@TENANT. */
 #include <stdio.h>
 #include <string.h>
 
-#include "storage/postgres/postgres.h"
+#include "storage/postgres/take.h"
 
 enum { FIRST_ROWS = 16 }; /* of credits; they double as they are needed, because a limit may be large */
-enum { LOCKED_OUT_MS = 2 };
 
 static _Thread_local lii_take_limits *limits_of_thread;
 
@@ -27,11 +28,6 @@ lii_take_limits *lii_pg_limits_of_thread(void)
     return limits_of_thread;
 }
 
-li_slice lii_pg_function_of(const lii_pg_lane *lane)
-{
-    return lii_piece(lane->name, strcspn(lane->name, ":@"));
-}
-
 /* All lanes of a function have the same slots. NULL: out of memory. */
 static lii_pg_limits *get_limits_locked(lii_pg *q, lii_pg_lane *lane)
 {
@@ -41,9 +37,11 @@ static lii_pg_limits *get_limits_locked(lii_pg *q, lii_pg_lane *lane)
         lane->limits = lii_table_get(&q->locked.limits, function.ptr, function.len);
     if (lane->limits || lii_table_reserve(&q->locked.limits, 1) != LI_OK)
         return lane->limits;
-    lane->limits = lii_zalloc(&q->allocator, sizeof *lane->limits);
-    if (lane->limits)
-        lii_table_put(&q->locked.limits, function.ptr, function.len, lane->limits, NULL);
+    lane->limits = lii_zalloc(&q->allocator, sizeof *lane->limits + function.len + 1);
+    if (!lane->limits)
+        return NULL;
+    memcpy(lane->limits->function, function.ptr, function.len);
+    lii_table_put(&q->locked.limits, lane->limits->function, function.len, lane->limits, NULL);
     return lane->limits;
 }
 
@@ -98,9 +96,8 @@ li_status lii_pg_limits_begin_locked(lii_pg *q, lii_pg_lane *lane, lii_pg_limite
     l->is_prepared = l->limits.starts > 0 || !l->has_rows;
     l->n_opened = q->take.n_opened;
     l->has_lock = 1;
-    l->unused_slice = known->unused_slice;
-    l->n_unused = known->n_unused;
-    known->n_unused = 0;
+    l->unused = known->unused;
+    known->unused.n = 0;
     lii_pg_array_begin(&l->ended, LII_PG_INT8);
     for (uint32_t i = 0; i < l->n_rows; i++)
         lii_pg_array_add_number(&l->ended, known->ended[i]);
@@ -113,21 +110,26 @@ void lii_pg_limits_prepare_call(const lii_pg_limited *l, lii_pg_call *call)
     lii_pg_add_bytes(call, l->function, l->function_len);
     lii_pg_add_number(call, l->has_rows ? 0 : l->n_rows);
     lii_pg_add_number(call, l->limits.period_ms);
-    lii_pg_add_number(call, l->n_unused > 0 ? l->unused_slice : 0);
-    lii_pg_add_number(call, l->n_unused);
+    lii_pg_add_number(call, l->unused.n > 0 ? l->unused.slice : 0);
+    lii_pg_add_number(call, l->unused.n);
 }
 
-/* Turns LII_PG_TAKE and LII_PG_NEXT_DUE into their forms with limits. */
-void lii_pg_limits_extend_calls(const lii_pg_limited *l, lii_pg_call *take, lii_pg_call *next_due)
+/* These two turn LII_PG_TAKE and LII_PG_NEXT_DUE into their forms with limits. A take of tenants may have none of a function. */
+void lii_pg_limits_extend_take(const lii_pg_limited *l, lii_pg_call *take)
 {
     take->sql = LII_PG_TAKE_LIMITED;
     lii_pg_add_bytes(take, l->function, l->function_len);
     lii_pg_add_number(take, l->n_rows);
     lii_pg_add_array(take, &l->ended);
+    if (l->ended.len == 0)
+        lii_pg_make_null(take, take->n - 1);
     lii_pg_add_number(take, l->limits.starts);
     lii_pg_add_number(take, l->limits.period_ms);
     lii_pg_add_number(take, l->limits.margin_ms);
+}
 
+void lii_pg_limits_extend_next_due(const lii_pg_limited *l, lii_pg_call *next_due)
+{
     next_due->sql = LII_PG_AFTER_LIMITED;
     lii_pg_add_bytes(next_due, l->function, l->function_len);
     lii_pg_add_number(next_due, l->limits.starts);
@@ -142,12 +144,12 @@ void lii_pg_limits_read(lii_pg_limited *l, const PGresult *prepared, const PGres
 }
 
 /* Only the starts of one slice are given back at a time. To forget the others is safe. */
-static void note_unused_starts(lii_pg_limits *known, uint64_t slice, uint64_t n)
+static void note_unused_starts(lii_pg_unused *unused, uint64_t slice, uint64_t n)
 {
-    if (known->unused_slice != slice)
-        known->n_unused = 0;
-    known->unused_slice = slice;
-    known->n_unused += n;
+    if (unused->slice != slice)
+        unused->n = 0;
+    unused->slice = slice;
+    unused->n += n;
 }
 
 /* If the rows run out before the limit, the next take has more of them. */
@@ -163,10 +165,10 @@ void lii_pg_limits_end_locked(lii_pg *q, lii_pg_lane *lane, lii_pg_limited *l, s
     if (l->limits.slots > 0)
         q->locked.has_had_slots = 1;
     if (!l->has_lock) {
-        if (l->n_unused > 0)
-            note_unused_starts(known, l->unused_slice, l->n_unused);
+        if (l->unused.n > 0)
+            note_unused_starts(&known->unused, l->unused.slice, l->unused.n);
         if (l->limits.starts > 0 && l->limits.rate_ms == 0)
-            l->limits.rate_ms = LOCKED_OUT_MS;
+            l->limits.rate_ms = LII_PG_LOCKED_OUT_MS;
         l->limits.lacks_slot = l->limits.starts == 0 && has_run_out;
         return;
     }
@@ -183,22 +185,30 @@ void lii_pg_limits_end_locked(lii_pg *q, lii_pg_lane *lane, lii_pg_limited *l, s
 
 void lii_pg_limits_end_attempt_locked(lii_pg *q, lii_pg_event *e, int is_still_running)
 {
-    if (e->credit == 0 || e->keeps_credit)
+    int has_slots = e->credit != 0 || e->tenant_credit != 0;
+
+    if (!has_slots || e->keeps_slots || e->has_left_slots)
         return;
     if (is_still_running) {
-        e->keeps_credit = 1;
+        e->keeps_slots = 1;
         return;
     }
-    q->locked.lanes[e->header.lane].limits->ended[e->credit - 1] = e->lease;
-    e->credit = 0;
+    e->has_left_slots = 1;
+    if (e->credit != 0)
+        q->locked.lanes[e->header.lane].limits->ended[e->credit - 1] = e->lease;
 }
 
 void lii_pg_limits_end_lease_locked(lii_pg *q, lii_pg_event *e)
 {
+    lii_pg_lane *lane = &q->locked.lanes[e->header.lane];
+
     lii_pg_limits_end_attempt_locked(q, e, 0);
     if (e->slice != 0 && !e->is_started)
-        note_unused_starts(q->locked.lanes[e->header.lane].limits, e->slice, 1);
+        note_unused_starts(&lane->limits->unused, e->slice, 1);
+    if (e->tenant_slice != 0 && !e->is_started)
+        note_unused_starts(&lane->tenant.unused, e->tenant_slice, 1);
     e->slice = 0;
+    e->tenant_slice = 0;
 }
 
 /* No take of this host follows that could give the unused starts back. After an error they stay counted, which is safe. */
@@ -211,16 +221,13 @@ void lii_pg_limits_close(lii_pg *q)
     pthread_mutex_lock(&q->lock);
     for (size_t at = 0; status == LI_OK && (slot = lii_table_next(&q->locked.limits, &at)) != NULL; at++) {
         lii_pg_limits *known = slot->value;
-        lii_pg_limited unused = { .function = slot->key,
-                                  .function_len = slot->key_len,
-                                  .unused_slice = known->unused_slice,
-                                  .n_unused = known->n_unused };
+        lii_pg_limited unused = { .function = slot->key, .function_len = slot->key_len, .unused = known->unused };
         PGresult *result;
         lii_pg_call call;
 
-        if (known->n_unused == 0)
+        if (known->unused.n == 0)
             continue;
-        known->n_unused = 0;
+        known->unused.n = 0;
         pthread_mutex_unlock(&q->lock);
         lii_pg_limits_prepare_call(&unused, &call);
         status = lii_pg_ask(q, &q->take, &call, 1, &result, NULL);
@@ -228,6 +235,8 @@ void lii_pg_limits_close(lii_pg *q)
         pthread_mutex_lock(&q->lock);
     }
     pthread_mutex_unlock(&q->lock);
+    if (status == LI_OK)
+        lii_pg_tenants_close(q);
     pthread_mutex_unlock(&q->take.lock);
 }
 
@@ -249,15 +258,38 @@ static int find_kept_credit(lii_pg *q, size_t *at, char function[LII_PG_FUNCTION
     return slot != NULL;
 }
 
+/* The same for tenants, from the lane *at on. */
+static int find_kept_tenant_credit(lii_pg *q, size_t *at, char name[LII_PG_FUNCTION_SIZE])
+{
+    int is_found = 0;
+
+    pthread_mutex_lock(&q->lock);
+    for (; !is_found && q->locked.n_kept_credits > 0 && *at < q->locked.n_lanes; ++*at) {
+        lii_pg_lane *lane = &q->locked.lanes[*at];
+
+        is_found = lane->tenant.has_kept_credit;
+        if (!is_found)
+            continue;
+        lii_pg_tenant_of(lane, name);
+        lane->tenant.has_kept_credit = 0;
+        q->locked.n_kept_credits--;
+    }
+    pthread_mutex_unlock(&q->lock);
+    return is_found;
+}
+
 /* The commit that keeps a credit does not tell credit.c itself, because that may be waiting for the database. */
 void lii_pg_limits_tend(lii_pg *q)
 {
     char function[LII_PG_FUNCTION_SIZE];
     size_t at = 0;
+    size_t lane = 0;
     PGresult *result;
     lii_pg_call call;
     uint64_t host;
 
+    while (find_kept_tenant_credit(q, &lane, function))
+        lii_pg_doubt_credits(q, function);
     pthread_mutex_lock(&q->lock);
     host = q->locked.has_had_slots ? q->locked.id : 0;
     pthread_mutex_unlock(&q->lock);

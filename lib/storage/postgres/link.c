@@ -427,7 +427,7 @@ static int prepare(lii_pg *q, lii_pg_link *link, const lii_pg_call *calls, size_
 
 static int send_call(lii_pg *q, lii_pg_link *link, const lii_pg_call *call)
 {
-    static const int binary[LII_PG_ARGUMENTS] = { 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1 };
+    static const int binary[LII_PG_ARGUMENTS] = { 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1 };
     const char *values[LII_PG_ARGUMENTS];
     int i;
 

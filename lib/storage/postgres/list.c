@@ -57,13 +57,14 @@ void lii_pg_each(void *self, uint32_t number,
     PGresult *result;
     lii_pg_call call;
     int i, rows;
-    int is_over = lii_pg_id_of_lane(q, number) == 0;
+    uint32_t id;
+    int is_over = lii_pg_current_id(q, number, &id) != LI_OK || id == 0;
 
     if (!is_over)
         lii_pg_flush(q);
     while (!is_over) {
         lii_pg_call_init(&call, LII_PG_EACH);
-        lii_pg_add_number(&call, lii_pg_id_of_lane(q, number));
+        lii_pg_add_number(&call, id);
         lii_pg_add_number(&call, due);
         lii_pg_add_number(&call, key);
         result = NULL;

@@ -157,10 +157,14 @@ li_status lii_pg_count_lane(void *self, uint32_t number, uint64_t *n)
     PGresult *result;
     lii_pg_call call;
     li_status status;
+    uint32_t id;
 
     lii_pg_flush(q); /* a put may be about to give the lane its ID */
+    status = lii_pg_current_id(q, number, &id);
+    if (status != LI_OK)
+        return status;
     lii_pg_call_init(&call, LII_PG_COUNT_LANE);
-    lii_pg_add_number(&call, lii_pg_id_of_lane(q, number));
+    lii_pg_add_number(&call, id);
     status = lii_pg_search(q, &call, &result);
     if (status == LI_OK)
         *n = lii_pg_number(result, 0, 0);

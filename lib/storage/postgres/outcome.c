@@ -12,14 +12,18 @@ li_status lii_pg_find(void *self, uint32_t number, const li_id *id, uint64_t acc
     uint64_t least_ms, most_ms;
     lii_pg_call call;
     li_status status;
+    uint32_t lane;
 
     lii_pg_flush(q); /* its put may still be waiting */
     if (lii_pg_is_held(q, id))
         return LI_OK;
+    status = lii_pg_current_id(q, number, &lane);
+    if (status != LI_OK)
+        return status;
     lii_pg_db_range(q, accepted_ms, &least_ms, &most_ms);
     lii_pg_call_init(&call, LII_PG_OUTCOME);
     lii_pg_add_bytes(&call, id->bytes, sizeof id->bytes);
-    lii_pg_add_number(&call, lii_pg_id_of_lane(q, number));
+    lii_pg_add_number(&call, lane);
     lii_pg_add_number(&call, least_ms);
     lii_pg_add_number(&call, most_ms);
     pthread_mutex_lock(&q->take.lock);

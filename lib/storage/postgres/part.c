@@ -43,18 +43,10 @@ static void destroy(lii_pg *q)
     }
     for (i = 0; i < LII_PG_ARRAYS; i++)
         lii_buf_fini(&q->batch.arrays[i]);
-    for (i = 0; i < q->locked.n_lanes; i++) {
-        while ((e = q->locked.lanes[i].leases) != NULL) {
-            q->locked.lanes[i].leases = e->next;
-            lii_free(&allocator, e->error);
-            lii_free(&allocator, e);
-        }
-        lii_free(&allocator, q->locked.lanes[i].name);
-    }
+    lii_pg_lanes_free(q);
     for (i = 0; i < LII_PG_N_SQL; i++)
         lii_free(&allocator, q->sql[i]);
     lii_buf_fini(&q->locked.absent_leases);
-    lii_table_fini(&q->locked.names);
     lii_pg_limits_free(q);
     lii_pg_forget_rows_locked(q);
     lii_pg_following_free(q);
@@ -64,9 +56,7 @@ static void destroy(lii_pg *q)
     pthread_cond_destroy(&q->idle);
     pthread_cond_destroy(&q->lending.work);
     pthread_mutex_destroy(&q->lock);
-    lii_free(&allocator, q->locked.lanes);
     lii_free(&allocator, q->locked.slots);
-    lii_free(&allocator, q->locked.by_id);
     lii_free(&allocator, q->locked.gone);
     lii_free(&allocator, q->keeping.hosts);
     lii_free(&allocator, q->lending.credits);
@@ -95,10 +85,12 @@ static lii_pg *make(const li_allocator *allocator)
         return NULL;
     q->allocator = *allocator;
     q->ttl_ms = 5000;
+    q->version = LII_PG_SCHEMA;
     lii_crc_words_make(&q->crc, LII_CRC_32);
     atomic_init(&q->refs, 1);
     lii_buf_init(&q->locked.absent_leases, &q->allocator);
     lii_table_init(&q->locked.names, &q->allocator);
+    lii_table_init(&q->locked.ids, &q->allocator);
     lii_table_init(&q->locked.limits, &q->allocator);
     lii_table_init(&q->locked.rows, &q->allocator);
     lii_table_init(&q->following.keys, &q->allocator);
@@ -383,6 +375,8 @@ li_status lii_pg_open(li_slice uri, const li_allocator *given, int may_make, lii
     status = connect_to(q, uri, err);
     if (status == LI_OK)
         status = lii_pg_schema_ready(q, may_make, err);
+    if (status == LI_OK && q->version < LII_PG_HAS_TENANTS && lii_pg_sql_make(q) != 0)
+        status = lii_no_memory(err, "a queue");
     q->lend.answer_ms = q->ttl_ms / 2; /* after a longer wait, other hosts may consider this one dead */
     if (status == LI_OK && may_make)
         status = begin(q, err);

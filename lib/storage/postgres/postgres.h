@@ -7,16 +7,21 @@
  *   dial.c, ending.c   how a connection is opened, and how the engine's end limits all waits
  *   tables.c   creates and upgrades the tables
  *   key_sql.c  the SQL of submit() and of unique keys
+ *   order_sql.c, tenant_sql.c   the triggers of order keys, and those that give a submit() its tenant's lane
  *   schema.c   all statements
+ *   first_use.c   the first tenant or order key locks out release 0.9
+ *   order.c    makes the next event of an order key due
  *   batch.c, commit.c   all puts, outcomes, settings, ends and delays that wait become one transaction
  *   held.c     puts that wait for a lock of another session, outside those transactions
  *   row_locks.c   ends and delays whose rows another session has locked
  *   stall.c    work that keeps failing while heartbeats succeed
  *   take_round.c   all takes that wait become one transaction
+ *   take_tenants.c   its statements for many tenants at once, with their limits (take.h)
  *   take.c, lease.c, list.c   events are leased, read and listed
  *   jobs.c     events by state, and the index of failed ones
  *   quarantine.c, export.c   events with a wrong checksum, and the export as JSON lines
- *   lanes.c, due.c   lanes, their counts, and the age of their oldest due event
+ *   lane_table.c   the lanes that this host knows, and how it forgets those of tenants
+ *   lanes.c, due.c   the counts of lanes, and the age of their oldest due event
  *   keeper.c   heartbeats, with hosts.c for dead hosts and upkeep.c for maintenance
  *   pulse.c    heartbeats while the keeper waits for a slow query
  *   excuse.c   events of a process that stops or was paused do not count as crashes
@@ -59,7 +64,7 @@
 #include "storage/postgres/message_sql.h"
 
 enum {
-    LII_PG_SCHEMA = 9,       /* the current version of the schema */
+    LII_PG_SCHEMA = 10,      /* the current version of the schema */
     LII_PG_OLDEST = 7,       /* the lowest version of the hosts that may share these tables */
     LII_PG_VISITABLE = 5,    /* the first version that has all that `lambdainvoke jobs` needs */
     LII_PG_HAS_MESSAGES = 3, /* the first version with tables for the messages of local queues */
@@ -74,20 +79,35 @@ enum {
     LII_PG_FAILURE_MS = 30000,  /* the storage check forgets a failure after so long, as no write may follow */
     LII_PG_LOCKED_MS = 30000,   /* a write waits so long for a locked table */
     LII_PG_LOST_TAKES = 64,
-    LII_PG_FUNCTION_SIZE = 72,
+    LII_PG_FUNCTION_SIZE = LI_QUEUE_LANE_MAX + 1, /* for NAME or NAME@TENANT */
     LII_PG_TOLD = 32,
-    LII_PG_ARRAYS = 68,                      /* the array arguments of a commit */
-    LII_PG_ARGUMENTS = 15,                   /* the most of a statement */
-    LII_PG_CALLS = 17 + LII_PG_MESSAGE_CALLS /* the most statements in a commit */
+    LII_PG_ARRAYS = 80,                      /* the array arguments of a commit */
+    LII_PG_ARGUMENTS = 23,                   /* the most of a statement */
+    LII_PG_CALLS = 19 + LII_PG_MESSAGE_CALLS /* the most statements in a commit */
 };
 
 #define LII_PG_FEW 10000 /* events that a heartbeat counts; a macro, because it is part of a statement */
 
 /* It is added to the due time of an event that waits for its predecessor (key_sql.c): 2 to the power of 50. */
 #define LII_PG_PARKED 1125899906842624
+/* It is added to the due time of an event that is not the first of its order key (order_sql.c). Both may be added. */
+#define LII_PG_IN_LINE 2251799813685248
+
+#define LII_PG_HAS_TENANTS 10 /* the first version of the schema with tenants and order keys */
+#define LII_PG_TENANTS_REFUSED \
+    "tenants and order keys cannot be used while a process of release 0.9 or older shares the database; " \
+    "upgrade or stop all of those processes, and send again"
+#define LII_PG_MAX_RELEASES 4096 /* the order keys that one poll releases */
+
+#define LII_PG_QUOTED(number) #number
+#define LII_PG_TEXT_OF(macro) LII_PG_QUOTED(macro)
 
 /* The character that begins the tenant in a lane's name, in SQL. Written as it is, it would stand for the schema. */
 #define LII_PG_AT_SIGN "decode('40', 'hex')"
+/* As lii_pg_find_tenant decides. The lanes of the engine's own records begin with a dollar sign, and may contain any
+ * character. 450 is LI_QUEUE_LANE_MAX. */
+#define LII_PG_IS_TENANT(name) "(position(" LII_PG_AT_SIGN " IN " name ") > 1 AND substring(" name " FOR 1) <> '$'::bytea " \
+    "AND length(" name ") <= 450)"
 
 /* The function and the time in a row of the table "failed", for its index. */
 #define LII_PG_FAILED_FUNCTION "substring(encode(value, 'escape') FROM '^.\"function\":\"([^\"]{1,64})') COLLATE \"C\""
@@ -96,7 +116,7 @@ enum {
 /* ---- statements: @ stands for the schema (schema.c) */
 #define LII_PG_SQL_MAP(X) \
     X(SESSION) X(KEEPALIVE) X(OPTIONS) X(QUICKLY) X(FENCE) X(LOOK_UP) X(LOCK_TIMEOUT) X(USUAL_TIMEOUT) X(NEW_LANES) X(NEW_BATCH) X(PUT) X(PUT_KEYED) X(KNOWN_KEYS) X(PUT_UNIQUE) X(PUT_RUNS) X(KNOWN_UNIQUE) X(RESOLVE) X(END) X(DELAY) X(ASIDE) X(SETTINGS) X(APPEND) X(APPENDED) X(FORGET_CHANGES) X(INHERIT) X(OWNER) \
-    X(LANE) X(LANES) X(COUNTS) X(FEW_COUNTS) X(OLD_KEYS) X(TELL_KEYS) X(TAKE) X(TAKE_ID) X(FIND_ID) X(LOCATE) X(FUNCTION_LANES) X(COUNT_LANE) X(NEXT_DUE) X(EACH) X(START) X(INTERRUPT) \
+    X(LANES) X(COUNTS) X(FEW_COUNTS) X(OLD_KEYS) X(TELL_KEYS) X(TAKE) X(TAKE_ID) X(FIND_ID) X(LOCATE) X(FUNCTION_LANES) X(COUNT_LANE) X(NEXT_DUE) X(EACH) X(START) X(INTERRUPT) \
     X(GET) X(ROWS) X(LIVES) X(HOST) X(HOST_OF_NAME) X(BEAT) X(HOSTS) X(GONE) X(LEAVE) X(DUE_LANES) X(FORGET_HOSTS) X(CREDITS) X(BORROW) X(WANT) X(GIVE_BACK) \
     X(NEWS) X(LISTEN) X(NOTIFY) X(FAILURES) X(OUTCOME) X(WRITER) X(FORGET_BATCHES) X(UNTRIED) X(SET_DUE) \
     X(SAFETY) X(CLUSTER) X(HEALTH) X(VACUUM) X(EXPORT) X(EXPORT_SETTINGS) \
@@ -104,7 +124,10 @@ enum {
     X(COUNT_STATES) X(LIST_NEW) X(LIST_RETRYING) X(LIST_RUNNING) X(GET_EVENT) X(COUNT_FAILED) X(LIST_FAILED) \
     X(FIND_UNIQUE) X(COUNT_ASIDE) X(LIST_ASIDE) X(REMOVE_ASIDE) X(FREE_STRANDED) X(SUPERSEDED) X(AWAIT_TABLES) \
     X(OBSTACLE) X(LOCKED_ROWS) X(EXCUSE) X(PREPARE_LIMITS) X(TAKE_LIMITED) X(AFTER_LIMITED) X(KEEP_SLOTS) X(FREE_SLOTS) \
-    X(FORGET_STARTS) X(COUNT_TENANTS) X(NEXT_TENANT)
+    X(FORGET_STARTS) X(COUNT_TENANTS) X(NEXT_TENANT) X(LANE_IDS) X(USED_TENANTS) X(KEEP_LANES) X(DUE_FIRST) X(LOOK) \
+    X(PUT_ORDERED) X(RELEASE_KEYS) X(RELEASE_ANY) X(EXPORT_ORDERED) X(TAKE_TENANTS) X(AFTER_TENANTS) X(LOCK_TENANTS) \
+    X(TAKE_LIMITED_TENANTS) X(AFTER_LIMITED_TENANTS) X(RETURN_STARTS) X(AWAIT_TENANT) X(LOCK_IDLE_LANES) X(FORGET_LANES) \
+    X(FORGET_CREDITS) X(FORGET_RATES)
 #define LII_PG_SQL_ENUM(name) LII_PG_##name,
 enum { LII_PG_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_MESSAGE_SQL_MAP(LII_PG_SQL_ENUM) LII_PG_N_SQL };
 
@@ -202,11 +225,13 @@ struct lii_pg_event {
     uint64_t key;
     uint64_t lease;
     uint64_t until_ms;
-    uint64_t row_due;   /* by the database's clock */
-    const char *record; /* points into data */
-    char *error;        /* of note_error, which the delay stores; NULL: none */
-    uint64_t slice;     /* limits.c: the row of `rate` that counts its start; 0: none */
-    uint32_t credit;    /* limits.c: the number of the row of `credit` that is its slot; 0: none */
+    uint64_t row_due;      /* by the database's clock */
+    const char *record;    /* points into data */
+    char *error;           /* of note_error, which the delay stores; NULL: none */
+    uint64_t slice;        /* limits.c: the row of `rate` that counts its start; 0: none */
+    uint32_t credit;       /* limits.c: the number of the row of `credit` that is its slot; 0: none */
+    uint64_t tenant_slice; /* the same two for the limits of its tenant */
+    uint32_t tenant_credit;
     uint32_t record_len;
     uint32_t error_len;
     uint32_t slot;
@@ -219,7 +244,8 @@ struct lii_pg_event {
     uint8_t is_interrupted; /* excuse.c: its row is not to count this start */
     uint8_t was_absent;     /* excuse.c has noted this lease */
     uint8_t has_successor;  /* when it was taken */
-    uint8_t keeps_credit;   /* its handler outlasts the lease, so the commit turns its slot into a borrowed credit */
+    uint8_t keeps_slots;    /* its handler outlasts the lease, so the commit turns its slots into borrowed credits */
+    uint8_t has_left_slots; /* its attempt has ended, and its handler too */
     struct {                /* as in li_outcome; state 0: it has not failed */
         uint8_t state;
         uint8_t condition;
@@ -234,24 +260,32 @@ typedef struct lii_pg_slot {
     uint32_t next; /* the next free slot */
 } lii_pg_slot;
 
+/* A row of `rate` counts so many starts that have not happened. */
+typedef struct lii_pg_unused {
+    uint64_t slice;
+    uint64_t n;
+} lii_pg_unused;
+
 /* What this host knows of a function's limits (limits.c). */
 typedef struct lii_pg_limits {
     uint64_t *
         ended; /* by the number of a credit, from 1: the lease under which it was last a slot here, if that has ended */
-    uint32_t n_credits;    /* the room in `ended` */
-    uint32_t n_rows;       /* the function has so many rows of credits */
-    uint64_t n_opened;     /* take.n_opened when that was so */
-    uint64_t unused_slice; /* a row of `rate` counts so many starts that have not happened */
-    uint64_t n_unused;
+    uint32_t n_credits; /* the room in `ended` */
+    uint32_t n_rows;    /* the function has so many rows of credits */
+    uint64_t n_opened;  /* take.n_opened when that was so */
+    lii_pg_unused unused;
     int has_kept_credit; /* credit.c does not know of it yet */
+    char function[];
 } lii_pg_limits;
 
 typedef struct lii_pg_lane {
-    char *name;
+    char *name; /* NULL: the lane is forgotten, and its number is free */
     uint32_t name_len;
-    uint32_t id;     /* in the database; 0: it has none yet, and so no events */
-    uint64_t events; /* an estimate for all hosts: the last count, adjusted by this host's own work */
-    uint64_t leased; /* by this host */
+    uint32_t tenant_at; /* where @TENANT begins in the name; 0: it has no tenant */
+    uint32_t next_free; /* of a forgotten lane: the next free number + 1, or 0 */
+    uint32_t id;        /* in the database; 0: it has none yet, and so no events */
+    uint64_t events;    /* an estimate for all hosts: the last count, adjusted by this host's own work */
+    uint64_t leased;    /* by this host */
     uint64_t bytes;
     uint64_t oldest_ms;      /* when its oldest event was accepted; 0: it has none */
     uint64_t first_until_ms; /* the earliest expiry of this host's leases */
@@ -269,6 +303,14 @@ typedef struct lii_pg_lane {
         uint64_t counted_ms;  /* the earliest due time of the waiting events at the last count; 0: unknown */
     } due;
     lii_pg_limits *limits; /* of its function; NULL until a take has limits */
+    struct {               /* take_tenants.c */
+        lii_pg_unused unused;
+        uint32_t n_lockouts; /* consecutive takes that have met another host's lock */
+        int has_kept_credit; /* credit.c does not know of it yet */
+    } tenant;
+    uint64_t n_uses;   /* unfinished puts, changes and takes, which keep it from being forgotten */
+    uint64_t key_ms;   /* when the last idempotency key that the engine has for it was accepted; 0: it has none */
+    uint64_t known_ms; /* monotonic: when the database last named it */
     int is_due_known;
     int is_woken;     /* the engine was told of due events, and has not come for them yet */
     int is_asked_for; /* the engine has opened this lane */
@@ -332,6 +374,8 @@ typedef struct lii_pg_request {
     size_t record_len;
     size_t max_together; /* after a lock timeout: its batch has at most so many requests; 0: any number */
     uint64_t held_ms;    /* PUT, monotonic: when it was first held */
+    uint64_t number;     /* PUT: counts this host's puts, which keep their order within an order key */
+    int has_order_key;   /* PUT */
     int has_new_lane;    /* PUT: one of its lanes had no known row when it came */
 } lii_pg_request;
 
@@ -373,16 +417,17 @@ struct lii_pg {
     lii_crc_words crc;
     char place[128]; /* the server and the database, for messages */
     uint64_t ttl_ms;
-    atomic_uint refs;       /* one for the queue, and one for the store */
-    atomic_int is_threaded; /* the engine has workers, and the committer runs */
-    atomic_int has_keeper;  /* the keeper and the lender run; otherwise the engine's calls do their work */
-    atomic_int is_stepped;  /* the application steps the engine and has handlers, so it does not only send */
-    atomic_int has_peers;   /* other hosts were alive at the last heartbeat */
-    atomic_int has_gap;     /* the leases in the table may differ from those in memory */
-    int is_visit;           /* a command has opened it, and needs no estimate of the queue's size */
-    int is_reader;          /* a visit whose role may not write: it is no host, and has no keeper */
-    int is_watching;        /* lii_sharing_ops.watch is on */
-    lii_sharing *sharing;   /* NULL: the host is no engine, or has a virtual clock */
+    atomic_uint refs;          /* one for the queue, and one for the store */
+    atomic_int is_threaded;    /* the engine has workers, and the committer runs */
+    atomic_int has_keeper;     /* the keeper and the lender run; otherwise the engine's calls do their work */
+    atomic_int is_stepped;     /* the application steps the engine and has handlers, so it does not only send */
+    atomic_int has_peers;      /* other hosts were alive at the last heartbeat */
+    atomic_int has_gap;        /* the leases in the table may differ from those in memory */
+    atomic_int allows_tenants; /* and order keys; first_use.c */
+    int is_visit;              /* a command has opened it, and needs no estimate of the queue's size */
+    int is_reader;             /* a visit whose role may not write: it is no host, and has no keeper */
+    int is_watching;           /* lii_sharing_ops.watch is on */
+    lii_sharing *sharing;      /* NULL: the host is no engine, or has a virtual clock */
     /* monotonic: since when the keeper has been trying to reach the database; 0: it has reached it */
     atomic_ullong unanswered_ms;
     atomic_int is_leaving; /* li_postgres_leave has announced that this process will exit soon */
@@ -454,10 +499,15 @@ struct lii_pg {
     struct {
         lii_table limits; /* function name -> lii_pg_limits */
         lii_table names;  /* lane name -> number + 1 */
+        lii_table ids;    /* database ID of a lane -> number + 1 */
         lii_table rows;   /* locate.c: the rows of recently found events, by ID */
         lii_pg_lane *lanes;
         size_t n_lanes;
         size_t cap_lanes;
+        uint32_t free_lane;    /* a forgotten lane's number + 1; 0: there is none */
+        size_t n_unopened;     /* lanes of tenants that the engine has not asked for */
+        size_t n_kept_credits; /* lanes with tenant.has_kept_credit */
+        uint64_t n_puts;
         lii_pg_slot *slots; /* slot 0 is not used */
         uint32_t n_slots;
         uint32_t cap_slots;
@@ -481,8 +531,6 @@ struct lii_pg {
         uint64_t gather_ns;    /* ... until this monotonic time */
         int is_committing;
         int is_stopping;
-        uint32_t *by_id; /* database ID of a lane -> number + 1; 0: unknown */
-        uint32_t cap_by_id;
         uint32_t id; /* this host's number; 0: it has none at present, and takes no events */
         uint64_t next_lease;
         uint64_t n_ended_takes; /* next_lease, without a take that is under way */
@@ -499,7 +547,8 @@ struct lii_pg {
         uint64_t limit_until_ms;  /* monotonic: that was a connection limit, which no heartbeat clears before */
         uint64_t full_until_ms;   /* monotonic: until then, the disk counts as full */
         uint64_t n_counted;       /* events that the last count found */
-        uint64_t n_polls;         /* due.c: that have asked for the lanes with due events */
+        uint64_t n_polls;         /* due.c: passes over the lanes with due events that have begun */
+        int is_mid_pass;          /* due.c: the last one needs further polls */
         uint64_t recount_ms;      /* monotonic: a queue that seems full is not counted again before */
         uint64_t late;            /* ends of events that found their lease lost */
         int has_had_slots;        /* limits.c */
@@ -533,7 +582,8 @@ struct lii_pg {
         uint64_t forgot_ms;
         uint64_t n_beats;        /* the counter in our row, at the last heartbeat */
         int has_raised_oldest;   /* hosts below LII_PG_OLDEST are locked out */
-        uint64_t last_lane;      /* the highest lane ID that we know */
+        uint64_t last_lane;      /* the highest ID of a lane without a tenant that we know */
+        uint64_t unknown_lane;   /* the lowest ID below it that a count has found, and that we do not know; 0: none */
         uint64_t counted_lane;   /* last_lane at the last count */
         uint64_t vacuumed;       /* locked.moves when the table was last vacuumed */
         uint64_t told_ms;        /* the engine has the idempotency keys that were accepted before this time */
@@ -546,6 +596,12 @@ struct lii_pg {
         lii_pg_comparison stranded;
         uint64_t obstacle_ms; /* monotonic: since when the catalog shows an obstacle; 0: it does not */
         int is_stalled;       /* as last logged */
+        struct {              /* upkeep.c: a pass over the rows of tenants, one step with each heartbeat */
+            uint64_t next_ms; /* monotonic: when the next pass begins */
+            int table;        /* the one that this pass has reached */
+            uint64_t lane;    /* it goes on after this ID ... */
+            char name[LII_PG_FUNCTION_SIZE]; /* ... or this name */
+        } sweep;
     } keeping;
     struct { /* watch.c: of the keeper's thread */
         lii_os_wakeup wakeup;
@@ -553,6 +609,10 @@ struct lii_pg {
         uint64_t look_ms;    /* monotonic: when it next asks for due events and changed settings */
         uint64_t looked_ms;  /* monotonic: when the last such poll ended */
         uint64_t sweep_ms;   /* monotonic: lii_pg_wake_all leaves out empty lanes until then */
+        uint64_t took_ms;    /* how long that poll took */
+        uint64_t below_lane; /* the next poll goes on below this ID; 0: it begins a pass */
+        uint64_t newest[2];  /* the highest keys of events at the last two polls, the earlier first */
+        int needs_pages;     /* one poll cannot visit all lanes */
         uint64_t n_listened; /* keep.n_opened of the connection that listens */
     } watching;
     struct {                 /* guarded by lend.lock */
@@ -604,11 +664,14 @@ int lii_pg_is_keeper(void);                /* whether this is the keeper's threa
 int lii_pg_runs_events(const lii_pg *q);   /* 0: the engine only sends */
 void lii_pg_start_polling(void *self);     /* lii_sharing_ops.start_polling */
 void lii_pg_wake_all(lii_pg *q);           /* the engine must look for events and settings itself */
-/* A poll for due events and changed settings, as calls of a transaction on keep. The caller ends arrays with
- * lii_pg_end_free, and passes the host's time from before the transaction as asked_ms. */
-enum { LII_PG_LOOK_CALLS = 3 };
-void lii_pg_look_calls(lii_pg *q, lii_pg_call calls[LII_PG_LOOK_CALLS], lii_buf arrays[2]);
-void lii_pg_read_look(lii_pg *q, const PGresult *due, const PGresult *news, uint64_t asked_ms, int is_beat);
+/* A poll for due events and changed settings, as calls of a transaction on keep. The first returns their number. The caller
+ * ends arrays with lii_pg_end_free, and passes the host's time from before the transaction as asked_ms. The second returns 1
+ * if the next poll is likely to find more. */
+enum { LII_PG_LOOK_CALLS = 4 };
+size_t lii_pg_look_calls(lii_pg *q, lii_pg_call calls[LII_PG_LOOK_CALLS], lii_buf arrays[2]);
+int lii_pg_read_look(lii_pg *q, const lii_pg_call *calls, PGresult *const *results, size_t n, uint64_t asked_ms,
+                     int is_beat);
+const PGresult *lii_pg_result_of(const lii_pg_call *calls, PGresult *const *results, size_t n, int sql); /* or NULL */
 void lii_pg_notify(lii_pg *q, uint32_t number); /* with the turn, after a commit has put due events into this lane */
 
 /* ---- outcome.c */
@@ -640,7 +703,7 @@ li_status lii_pg_count_lane(void *self, uint32_t number, uint64_t *n);
 
 /* ---- schema.c */
 char *lii_pg_sql_text(const lii_pg *q, const char *text); /* replaces @ by the schema; NULL: out of memory */
-int lii_pg_sql_make(lii_pg *q);                           /* builds all statements; -1: out of memory */
+int lii_pg_sql_make(lii_pg *q); /* builds all statements for q->version, or builds them again; -1: out of memory */
 
 /* ---- tables.c */
 li_status lii_pg_schema_name(li_slice name, char quoted[68], li_error *err);
@@ -666,6 +729,8 @@ typedef struct lii_pg_batch {
     int n_resolves;
     int ends;
     size_t n_ends;
+    int kept_lanes;           /* the call that fails if the row of a tenant's lane has been deleted */
+    int doubts_lanes;         /* that has happened, so the IDs of its tenants' lanes must be asked for again */
     int has_compared_clocks;  /* just before this try */
     li_error error;           /* of the last try that failed */
     uint64_t lock_timeout_ms; /* for the locks of keys and lanes; 0: none */
@@ -677,16 +742,27 @@ void lii_pg_batch_take_locked(lii_pg *q, lii_pg_batch *b);
 int lii_pg_batch_may_reuse_key(const lii_pg_batch *b); /* it ends an event with a unique key, and puts one */
 li_status lii_pg_batch_build(lii_pg *q, lii_pg_batch *b);
 lii_pg_request *lii_pg_next_of(lii_pg_request *r, int32_t kind); /* the first of this kind from r on, or NULL */
-uint32_t lii_pg_lane_id(lii_pg *q, uint32_t number);
 
 /* ---- commit.c */
 li_status lii_pg_new_number(lii_pg *q); /* inserts our row of `batch`; with the turn, or while opening */
 void lii_pg_ask_locked(lii_pg *q, lii_pg_request *r);
 void lii_pg_changed_locked(lii_pg *q, lii_pg_event *e);
+void lii_pg_lower_locked(const lii_pg *q, lii_pg_lane *lane, uint64_t due_ms, int is_new);
 void lii_pg_turn_locked(lii_pg *q);       /* runs one commit, or waits for one */
 void lii_pg_flush(lii_pg *q);             /* waits until all earlier requests and changes have been tried */
 int lii_pg_pause(lii_pg *q, unsigned ms); /* sleeps; returns 0 if the queue is being closed */
 void *lii_pg_committer(void *user);
+
+/* ---- first_use.c */
+li_status lii_pg_allow_tenants(lii_pg *q, li_error *err);    /* and order keys. LI_E_STATE: release 0.9 still runs */
+void lii_pg_note_first_use(lii_pg *q, const PGresult *look); /* the result of LII_PG_LOOK */
+void lii_pg_look_for_first_use(lii_pg *q);                   /* with keep.lock, for a host that does not poll */
+
+/* ---- order.c */
+li_slice lii_pg_order_key(const li_event_header *header, const char *tail); /* empty if it has none */
+void lii_pg_release_after(lii_pg *q, const lii_pg_batch *b);                /* with the turn, after its commit */
+int lii_pg_release_any(lii_pg *q, lii_pg_link *link);        /* with the link's lock. Returns 1 if more keys may wait */
+int lii_pg_overtakes_held(lii_pg *q, const lii_pg_batch *b); /* an earlier put with one of its order keys is held */
 
 /* ---- held.c */
 void lii_pg_holding_begin(lii_pg *q);
@@ -715,7 +791,7 @@ li_status lii_pg_take(void *self, uint32_t number, uint64_t now_ms, uint64_t unt
 
 /* ---- limits.c */
 
-/* The limits of one query of a round. */
+/* The limits of a function in one group of a round (take.h). */
 typedef struct lii_pg_limited {
     lii_take_limits limits; /* all zero: the query has none */
     const char *function;   /* the start of the lane's name */
@@ -725,8 +801,7 @@ typedef struct lii_pg_limited {
     int has_rows;    /* it need not create any */
     int is_prepared; /* it begins with LII_PG_PREPARE_LIMITS */
     int has_lock;    /* which has not met another host's */
-    uint64_t unused_slice;
-    uint64_t n_unused;
+    lii_pg_unused unused;
     uint64_t n_free; /* slots that it has found */
     lii_buf ended;
 } lii_pg_limited;
@@ -736,23 +811,24 @@ lii_take_limits *lii_pg_limits_of_thread(void);
 /* A round calls these in this order, with take.lock. l->limits must be set. After an error, it calls only the last. */
 li_status lii_pg_limits_begin_locked(lii_pg *q, lii_pg_lane *lane, lii_pg_limited *l);
 void lii_pg_limits_prepare_call(const lii_pg_limited *l, lii_pg_call *call);
-void lii_pg_limits_extend_calls(const lii_pg_limited *l, lii_pg_call *take, lii_pg_call *next_due);
+void lii_pg_limits_extend_take(const lii_pg_limited *l, lii_pg_call *take);
+void lii_pg_limits_extend_next_due(const lii_pg_limited *l, lii_pg_call *next_due);
 void lii_pg_limits_read(lii_pg_limited *l, const PGresult *prepared, const PGresult *after); /* prepared may be NULL */
 void lii_pg_limits_end_locked(lii_pg *q, lii_pg_lane *lane, lii_pg_limited *l, size_t n_wanted, size_t n_taken,
                               li_status status);
 void lii_pg_limits_end_attempt_locked(lii_pg *q, lii_pg_event *e, int is_still_running);
 void lii_pg_limits_end_lease_locked(lii_pg *q, lii_pg_event *e);
 void lii_pg_limits_close(lii_pg *q);
-li_slice lii_pg_function_of(const lii_pg_lane *lane);
 void lii_pg_limits_free(lii_pg *q);
 void lii_pg_limits_tend(lii_pg *q); /* after each heartbeat; with keep.lock */
 
 /* ---- take.c, list.c */
 uint64_t lii_pg_new_lease_locked(lii_pg *q); /* 0: other hosts may consider this one dead, so it must take nothing */
 void lii_pg_lose_take(lii_pg *q, uint64_t lease, li_status status); /* frees the rows of a take that has failed */
-/* Reads the intact rows of a take, in order. events has room for all rows. After LI_E_NOMEM, *n is 0. */
-li_status lii_pg_read_events(lii_pg *q, const PGresult *result, uint32_t lane, uint64_t lease, lii_pg_event **events,
-                             size_t *n);
+/* Reads the intact rows of a take, in order within each lane. With several lanes, the last column is a row's position in
+ * lanes, from 1. events has room for all rows. After LI_E_NOMEM, *n is 0. */
+li_status lii_pg_read_events(lii_pg *q, const PGresult *result, const uint32_t *lanes, size_t n_lanes, uint64_t lease,
+                             lii_pg_event **events, size_t *n);
 /* After LI_E_NOMEM, the events go back to the queue. */
 li_status lii_pg_lease_all_locked(lii_pg *q, lii_pg_event **events, size_t n, uint64_t until_ms, li_lease *leases);
 li_status lii_pg_take_id(void *self, uint32_t number, const li_id *id, uint64_t until_ms, li_lease *lease);
@@ -761,7 +837,6 @@ void lii_pg_each(void *self, uint32_t number,
                  int32_t (*each)(void *user, const li_event_header *header, int32_t is_leased), void *user);
 /* Runs a query with the arguments of lii_pg_add_free appended. The caller holds take.lock. */
 li_status lii_pg_ask_free(lii_pg *q, lii_pg_call *call, PGresult **result);
-uint32_t lii_pg_id_of_lane(lii_pg *q, uint32_t number); /* its ID in the database; 0: none */
 /* Appends two arrays: the leases of lost takes, and the hosts that are gone. Their events count as not leased. */
 void lii_pg_add_free(lii_pg *q, lii_pg_call *call, lii_buf arrays[2]);
 void lii_pg_begin_free(lii_pg *q, lii_buf arrays[2]); /* the same arrays, for several calls */
@@ -771,13 +846,18 @@ uint32_t lii_pg_sum(const lii_pg *q, const li_id *id, const char *payload, uint3
 
 /* ---- due.c */
 
-void lii_pg_note_due_lanes(lii_pg *q, const PGresult *due); /* the result of LII_PG_DUE_LANES, whose lanes are known */
+/* Around the lanes that a poll has found. A pass over all lanes may need several polls. */
+void lii_pg_due_begin_locked(lii_pg *q);
+void lii_pg_note_due_locked(lii_pg *q, lii_pg_lane *lane, uint64_t now_ms);
+void lii_pg_due_end_locked(lii_pg *q, int is_mid_pass);
 uint64_t lii_pg_oldest_due(void *self, uint32_t number);
 
 /* ---- lease.c */
 li_status lii_pg_slots_reserve_locked(lii_pg *q, size_t n);
 uint64_t lii_pg_lease_begin_locked(lii_pg *q, lii_pg_event *e, uint64_t until_ms); /* needs a reserved slot */
 void lii_pg_lease_end_locked(lii_pg *q, lii_pg_event *e);                          /* unlinks e and frees its slot */
+/* Each lane with leases is returned for exactly one slot, and NULL for the others. Loops thus skip the idle lanes. */
+lii_pg_lane *lii_pg_lane_of_slot_locked(const lii_pg *q, uint32_t slot);
 void lii_pg_lease_fill(const lii_pg_event *e, uint64_t token, li_lease *lease);
 size_t lii_pg_take_expired_locked(lii_pg *q, lii_pg_lane *lane, uint64_t now_ms, uint64_t until_ms, size_t max,
                                   li_lease *leases);
@@ -790,18 +870,31 @@ extern const li_queue_ops lii_pg_queue_ops;
 /* ---- quarantine.c */
 lii_quarantine lii_pg_quarantine(lii_pg *q);
 
-/* ---- lanes.c; functions that run a query need keep.lock */
-li_status lii_pg_lane_locked(lii_pg *q, const char *name, size_t len, uint32_t *number);
-void lii_pg_leave_locked(lii_pg *q, const li_event_header *h); /* subtracts the event from the counts */
-uint32_t lii_pg_number_of_locked(const lii_pg *q, uint64_t id);
+/* ---- lane_table.c */
+size_t lii_pg_find_tenant(li_slice name); /* where @TENANT begins; 0: the name has no tenant */
+li_slice lii_pg_function_of(const lii_pg_lane *lane);
+li_slice lii_pg_tenant_of(const lii_pg_lane *lane, char out[LII_PG_FUNCTION_SIZE]); /* NAME@TENANT */
+li_status lii_pg_open_lane_locked(lii_pg *q, li_slice name, uint32_t *number);      /* for the engine */
 li_status lii_pg_know_lane_locked(lii_pg *q, uint64_t id, li_slice name);
-li_status lii_pg_lanes_load(lii_pg *q, li_error *err); /* loads lanes, counts and idempotency keys, on keep */
-int lii_pg_tell_lane(lii_pg *q, uint32_t number);      /* returns 1 if the lane was new to the engine */
-li_status lii_pg_count(lii_pg *q, li_error *err);      /* also finds the lanes that other hosts have created */
+li_status lii_pg_know_lanes(lii_pg *q, const PGresult *result);        /* each row begins with an ID and a name */
+uint32_t lii_pg_number_of_locked(const lii_pg *q, uint64_t id);        /* UINT32_MAX: the lane is unknown */
+uint32_t lii_pg_id_of_lane(lii_pg *q, uint32_t number);                /* its last known ID in the database; 0: none */
+li_status lii_pg_current_id(lii_pg *q, uint32_t number, uint32_t *id); /* for a tenant's lane, it asks the database */
+/* Returns a name that stays valid without the lock. That of a tenant's lane is copied. NULL: the lane is forgotten. */
+const char *lii_pg_lane_name_locked(const lii_pg_lane *lane, char copy[LII_PG_FUNCTION_SIZE]);
+li_status lii_pg_forget_lane(void *self, uint32_t number); /* li_queue_ops.forget_lane */
+void lii_pg_forget_unopened(lii_pg *q);
+void lii_pg_lanes_free(lii_pg *q);
+
+/* ---- lanes.c; functions that run a query need keep.lock */
+void lii_pg_leave_locked(lii_pg *q, const li_event_header *h); /* subtracts the event from the counts */
+li_status lii_pg_lanes_load(lii_pg *q, li_error *err);         /* loads lanes, counts and idempotency keys, on keep */
+int lii_pg_tell_lane(lii_pg *q, uint32_t number);              /* returns 1 if the lane was new to the engine */
+li_status lii_pg_count(lii_pg *q, li_error *err);              /* also finds the lanes that other hosts have created */
 void lii_pg_count_beside(lii_pg *q); /* starts or polls a count on its own connection, so heartbeats go on */
 void lii_pg_recount(lii_pg *q);      /* before events are refused; without any lock */
 /* Parts of a heartbeat: each is a call, and a function that reads its result. */
-void lii_pg_lanes_call(lii_pg *q, lii_pg_call *call); /* the lanes that were created since the last time */
+void lii_pg_lanes_call(lii_pg *q, lii_pg_call *call); /* the new lanes that have no tenant */
 li_status lii_pg_read_lanes(lii_pg *q, const PGresult *result, li_error *err);
 void lii_pg_keys_call(lii_pg *q, lii_pg_call *call); /* the idempotency keys that were accepted since the last time */
 li_status lii_pg_read_keys(lii_pg *q, const PGresult *result, uint64_t asked_ms);

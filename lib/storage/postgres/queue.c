@@ -5,6 +5,7 @@
 
 #include "base/os.h"
 #include "base/room.h"
+#include "base/tail.h"
 #include "storage/postgres/postgres.h"
 
 enum { MAX_BYTES = 64 << 20 }; /* the maximum size of one event */
@@ -23,9 +24,7 @@ static li_status queue_lane(void *self, const char *name, size_t name_len, uint3
     li_status status;
 
     pthread_mutex_lock(&q->lock);
-    status = lii_pg_lane_locked(q, name, name_len, number);
-    if (status == LI_OK)
-        q->locked.lanes[*number].is_asked_for = 1;
+    status = lii_pg_open_lane_locked(q, lii_piece(name, name_len), number);
     pthread_mutex_unlock(&q->lock);
     if (status != LI_OK)
         return lii_no_memory(err, "a lane");
@@ -36,6 +35,7 @@ static void queue_lanes(void *self, void (*each)(void *user, uint32_t lane, cons
                         void *user)
 {
     lii_pg *q = self;
+    char copy[LII_PG_FUNCTION_SIZE];
     const char *name;
     size_t i, len;
 
@@ -43,7 +43,7 @@ static void queue_lanes(void *self, void (*each)(void *user, uint32_t lane, cons
         pthread_mutex_lock(&q->lock);
         while (i < q->locked.n_lanes && q->locked.lanes[i].events == 0)
             i++;
-        name = i < q->locked.n_lanes ? q->locked.lanes[i].name : NULL;
+        name = i < q->locked.n_lanes ? lii_pg_lane_name_locked(&q->locked.lanes[i], copy) : NULL;
         len = name ? q->locked.lanes[i].name_len : 0;
         pthread_mutex_unlock(&q->lock);
         if (!name)
@@ -59,7 +59,7 @@ static li_status check_room_locked(lii_pg *q, const li_queue_event *events, size
     size_t i;
 
     for (i = 0; i < n; i++)
-        if (events[i].header.lane >= q->locked.n_lanes)
+        if (events[i].header.lane >= q->locked.n_lanes || !q->locked.lanes[events[i].header.lane].name)
             return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
                             "invalid lane number %u: pass a number that the queue's lane() returned",
                             events[i].header.lane);
@@ -93,6 +93,10 @@ static lii_pg_request *copy_events(lii_pg *q, const li_queue_event *events, size
         if (e->header.tail_len)
             memcpy(at, events[i].tail, e->header.tail_len);
         at += e->header.tail_len;
+        if (lii_pg_order_key(&e->header, e->tail).len == 0)
+            continue;
+        r->has_order_key = 1;
+        e->header.due_ms %= LI_QUEUE_PARKED_MS;
     }
     return r;
 }
@@ -117,13 +121,51 @@ void lii_pg_count_put_locked(lii_pg *q, const lii_pg_request *r)
 
 static void ask_to_put_locked(lii_pg *q, lii_pg_request *r)
 {
-    for (size_t i = 0; i < r->n; i++)
-        if (q->locked.lanes[r->events[i].header.lane].id == 0)
+    for (size_t i = 0; i < r->n; i++) {
+        const li_event_header *h = &r->events[i].header;
+        lii_pg_lane *lane = &q->locked.lanes[h->lane];
+        int has_key = lii_tail_seek(r->events[i].tail, h->tail_len, LI_TAIL_IDEMPOTENCY_KEY).len > 0;
+
+        lane->n_uses++;
+        if (has_key && h->accepted_ms > lane->key_ms)
+            lane->key_ms = h->accepted_ms;
+        if (lane->id == 0)
             r->has_new_lane = 1;
+    }
+    r->number = ++q->locked.n_puts;
     if (r->has_new_lane)
         q->locked.n_new_lane_puts++;
     lii_pg_count_put_locked(q, r);
     lii_pg_ask_locked(q, r);
+}
+
+static int puts_tenant(lii_pg *q, const lii_pg_request *r)
+{
+    int has_tenant = 0;
+
+    pthread_mutex_lock(&q->lock);
+    for (size_t i = 0; i < r->n && !has_tenant; i++) {
+        uint32_t number = r->events[i].header.lane;
+
+        has_tenant = number < q->locked.n_lanes && q->locked.lanes[number].tenant_at > 0;
+    }
+    pthread_mutex_unlock(&q->lock);
+    return has_tenant;
+}
+
+static li_status check_tenants_and_order(lii_pg *q, const lii_pg_request *r, li_error *err)
+{
+    for (size_t i = 0; r->has_order_key && i < r->n; i++) {
+        const li_queue_event *e = &r->events[i];
+        int replaces = lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_REPLACE).len > 0;
+
+        if (replaces && lii_pg_order_key(&e->header, e->tail).len > 0)
+            return lii_fail(err, LI_E_INVALID, LI_DETAIL_NONE, NULL, 0,
+                            "an event that replaces another must not have an order key");
+    }
+    if (atomic_load(&q->allows_tenants) || (!r->has_order_key && !puts_tenant(q, r)))
+        return LI_OK;
+    return lii_pg_allow_tenants(q, err);
 }
 
 static li_status queue_put(void *self, const li_queue_event *events, size_t n, li_queue_done done, void *user,
@@ -144,6 +186,11 @@ static li_status queue_put(void *self, const li_queue_event *events, size_t n, l
     r = copy_events(q, events, n, bytes);
     if (!r)
         return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory while queueing %zu events", n);
+    status = check_tenants_and_order(q, r, err);
+    if (status != LI_OK) {
+        lii_free(&q->allocator, r);
+        return status;
+    }
     r->done = done;
     r->user = user;
     pthread_mutex_lock(&q->lock);
@@ -346,23 +393,38 @@ static void queue_start(void *self, uint64_t token, uint32_t starts)
 
 /* ---- counts */
 
+/* The totals include the lanes that this host does not know. A lane may have leases of events that are not counted yet. */
+static void sum_stats_locked(const lii_pg *q, li_queue_stats *s)
+{
+    uint64_t n_counted = 0;
+
+    for (uint32_t slot = 0; slot < q->locked.n_slots; slot++) {
+        const lii_pg_lane *lane = lii_pg_lane_of_slot_locked(q, slot);
+
+        if (!lane)
+            continue;
+        s->leased += lane->leased;
+        n_counted += lane->leased < lane->events ? lane->leased : lane->events;
+    }
+    s->pending = q->locked.events > n_counted ? q->locked.events - n_counted : 0;
+    s->bytes = q->locked.bytes;
+}
+
 static void queue_stats(void *self, uint32_t number, li_queue_stats *stats)
 {
     lii_pg *q = self;
     li_queue_stats s = { sizeof s, 0, 0, 0, 0 };
-    size_t i;
 
     pthread_mutex_lock(&q->lock);
-    for (i = number == UINT32_MAX ? 0 : number; i < q->locked.n_lanes; i++) {
-        const lii_pg_lane *lane = &q->locked.lanes[i];
+    if (number == UINT32_MAX) {
+        sum_stats_locked(q, &s);
+    } else if (number < q->locked.n_lanes) {
+        const lii_pg_lane *lane = &q->locked.lanes[number];
 
-        s.pending += lane->events > lane->leased ? lane->events - lane->leased : 0;
-        s.leased += lane->leased;
-        s.bytes += lane->bytes;
-        if (number == UINT32_MAX)
-            continue;
+        s.pending = lane->events > lane->leased ? lane->events - lane->leased : 0;
+        s.leased = lane->leased;
+        s.bytes = lane->bytes;
         s.oldest_accepted_ms = lane->oldest_ms;
-        break;
     }
     pthread_mutex_unlock(&q->lock);
     lii_options_write(stats, &s, sizeof s);
@@ -629,7 +691,7 @@ static void queue_free(void *self)
 const li_queue_ops lii_pg_queue_ops = { sizeof(li_queue_ops),
                                         1,
                                         LI_QUEUE_DURABLE | LI_QUEUE_ORDERED | LI_QUEUE_SHARED | LI_QUEUE_UNIQUE_KEYS |
-                                            LI_QUEUE_REPLACES,
+                                            LI_QUEUE_REPLACES | LI_QUEUE_ORDER_KEYS,
                                         "postgresql",
                                         queue_open,
                                         queue_lane,
@@ -659,4 +721,5 @@ const li_queue_ops lii_pg_queue_ops = { sizeof(li_queue_ops),
                                         lii_pg_list,
                                         lii_pg_get,
                                         queue_note_error,
-                                        NULL };
+                                        NULL,
+                                        lii_pg_forget_lane };

@@ -36,22 +36,24 @@
 #define COUNT_LOST(lost) "lost = lost + (is_entered AND lost < 255 AND NOT " WAS_UNSEEN(lost) ")::int, " \
                          "starts = starts - " WAS_UNSEEN(lost) "::int"
 /* $1 the new lease, $2 lane, $3 now, $4 and $5 where to begin, $6 how many, $9 whether to count starts */
-#define TAKE_DUE(how_many) "UPDATE @.event SET lease = $1::bigint, " COUNT_LOST("$7") " + " IS_MARKED "::int, is_entered = " IS_MARKED \
-    " WHERE key = ANY(ARRAY(SELECT key FROM @.event WHERE lane = $2::bigint AND due <= $3::bigint " \
-    "AND (due, key) >= ($4::bigint, $5::bigint) AND " IS_FREE("$7", "$8") " ORDER BY due, key LIMIT " how_many \
-    " FOR UPDATE SKIP LOCKED)) RETURNING " EVENT_COLUMNS \
+#define TAKE_DUE(how_many) TAKE_KEYS(DUE_KEYS("$2", "$3", "$4", "$5", how_many))
+#define DUE_KEYS(lane, now, from_due, from_key, how_many) "SELECT key FROM @.event WHERE lane = " lane "::bigint " \
+    "AND due <= " now "::bigint AND (due, key) >= (" from_due "::bigint, " from_key "::bigint) AND " IS_FREE("$7", "$8") \
+    " ORDER BY due, key LIMIT " how_many " FOR UPDATE SKIP LOCKED"
+#define TAKE_KEYS(keys) "UPDATE @.event SET lease = $1::bigint, " COUNT_LOST("$7") " + " IS_MARKED "::int, is_entered = " IS_MARKED \
+    " WHERE key = ANY(ARRAY(" keys ")) RETURNING " EVENT_COLUMNS \
     ", CASE WHEN successor IS NOT NULL THEN (SELECT s.key FROM @.event s WHERE s.key = event.successor) END AS successor"
-#define NEXT_DUE "SELECT due FROM @.event WHERE lane = $1::bigint AND (due, key) >= ($2::bigint, $3::bigint) AND " \
-    IS_FREE("$4", "$5") " ORDER BY due, key LIMIT 1"
+#define NEXT_DUE_OF(lane, from_due, from_key) "SELECT due FROM @.event WHERE lane = " lane "::bigint " \
+    "AND (due, key) >= (" from_due "::bigint, " from_key "::bigint) AND " IS_FREE("$4", "$5") " ORDER BY due, key LIMIT 1"
+#define NEXT_DUE NEXT_DUE_OF("$1", "$2", "$3")
 #define IS_UNLOCKED(keys) "e.key = ANY(ARRAY(SELECT key FROM @.event WHERE key = ANY(" keys "::bigint[]) FOR UPDATE SKIP LOCKED))"
 #define HELD_LEASES "SELECT h.slot, h.lease FROM unnest($1::bigint[], $2::bigint[], $3::uuid[], $4::bigint[]) AS h (key, lease, id, slot) "
 /* After a failover, another event may have the same key. A lease under an earlier number of this host is free. */
 #define LOST_LEASES HELD_LEASES "JOIN @.event e USING (key, id) WHERE h.slot > 0 AND (e.lease <> h.lease OR h.lease >> 40 <> $5::bigint)"
 
-#define QUOTED(number) #number
-#define TEXT_OF(macro) QUOTED(macro)
 /* Gives the row e a new due time. Only the end of its predecessor releases a parked event (key_sql.c). */
-#define PARKED TEXT_OF(LII_PG_PARKED)
+#define PARKED LII_PG_TEXT_OF(LII_PG_PARKED)
+#define IN_LINE LII_PG_TEXT_OF(LII_PG_IN_LINE)
 #define NEW_DUE(due) "due = " due " % " PARKED " + e.due / " PARKED " * " PARKED
 #define COUNTS_OF(events) "SELECT lane::bigint, count(*), sum(octet_length(payload) + coalesce(octet_length(tail), 0))::bigint, " \
                           "min(accepted), coalesce(min(due) FILTER (WHERE lease = 0), 0) FROM " events " GROUP BY lane"
@@ -110,6 +112,12 @@
     "LIMIT " how_many "::bigint"
 #define IS_WANTED(ms) "wanted > clock_timestamp() - interval '" #ms " milliseconds'"
 #define HAS_LOCK "current_setting('lambdainvoke.has_lock')::boolean"
+#define LOCK_OF(name) "hashtextextended(encode(" name "::bytea, 'escape'), '@.rate'::regclass::oid::bigint)"
+#define TRY_LOCK(name) "pg_try_advisory_xact_lock(" LOCK_OF(name) ")"
+/* The time until a function or a tenant may start an event. */
+#define RATE_WAIT(name, starts, period) "greatest((SELECT max(at) FROM (SELECT at, sum(n) OVER (ORDER BY at DESC) AS n_since " \
+    "FROM @.rate WHERE " starts "::bigint > 0 AND function = " name "::bytea) AS r WHERE n_since >= " starts "::bigint) + " \
+    period "::bigint - " NOW_MS ", 0)"
 
 /* The parts of LII_PG_TAKE_LIMITED. The first slot is left to a host that keeps asking to borrow one. */
 #define IS_FREE_SLOT "(number > 1 OR (wanted_by <> 0 AND " IS_WANTED(300) ") IS NOT TRUE) AND (host = 0 OR " IS_SLOT \
@@ -123,7 +131,7 @@
     "CASE WHEN $13::bigint = 0 THEN NULL WHEN NOT " HAS_LOCK " THEN 0 ELSE greatest($13::bigint - " \
     "(SELECT coalesce(sum(n), 0)::bigint FROM @.rate WHERE function = $10::bytea " \
     "AND at > (SELECT now FROM clock) - $14::bigint), 0) END) AS n), "
-#define WITH_TAKEN "taken AS (" TAKE_DUE("(SELECT n FROM room)") "), " \
+#define WITH_TAKEN(take) "taken AS (" take "), " \
     "paired AS MATERIALIZED (SELECT t.*, (ARRAY(SELECT number FROM free))[t.place]::bigint AS number " \
     "FROM (SELECT *, row_number() OVER () AS place FROM taken) AS t), "
 #define WITH_CLAIMED "claimed AS (UPDATE @.credit c SET host = $1::bigint >> 40, lease = $1::bigint, timeout_ms = 0, " \
@@ -137,6 +145,71 @@
     "AND NOT EXISTS (SELECT FROM free) AND function = $10::bytea AND number = (SELECT number FROM @.credit " \
     "WHERE function = $10::bytea AND number = 1 AND EXISTS (SELECT FROM @.credit c WHERE function = $10::bytea " \
     "AND host <> 0 AND NOT " IS_SLOT ") FOR UPDATE SKIP LOCKED)) "
+
+/* The parts of the takes of tenants. `found` has the events to lease, each with the position i of its lane in the arrays. */
+#define LANES_OF_TAKE "$2::bigint[], $3::bigint[], $4::bigint[], $5::bigint[]"
+#define FOUND_KEYS(how_many) "unnest(ARRAY(" DUE_KEYS("t.id", "t.now", "t.from_due", "t.from_key", how_many) ")) " \
+    "WITH ORDINALITY AS e (key, nth)"
+#define OF_FOUND(column) "(ARRAY(SELECT " column " FROM found))[array_position(ARRAY(SELECT key FROM found), key)]"
+/* The numbers of the tenant's credits that are in use. $22 and $23 are the events and leases that have left their slots. */
+#define USED_NUMBERS "SELECT number FROM @.credit c WHERE w.slots > 0 AND function = w.name AND (host = 0 OR " IS_SLOT \
+    " AND (lease = ($23::bigint[])[array_position($22::bigint[], event)] OR lease = ANY($7::bigint[]) OR " HAS_ENDED ") " \
+    "OR host <> $1::bigint >> 40 AND " IS_ABANDONED ") IS NOT TRUE"
+#define WITH_TENANTS "tenants AS MATERIALIZED (SELECT w.*, r.expired, w.starts - r.n AS n_starts, clock.now + w.margin AS at, " \
+    "w.name <> '' AND (SELECT nullif(current_setting('lambdainvoke.tenant_locks', true), '')::boolean[])[w.i] AS has_lock, " \
+    "ARRAY(SELECT g FROM (SELECT generate_series(1, cardinality(u.numbers) + w.n) AS g) AS s WHERE g <> ALL(u.numbers) " \
+    "LIMIT least(w.n, greatest(w.slots - cardinality(u.numbers), 0))) AS numbers " \
+    "FROM clock, unnest(" LANES_OF_TAKE ", $16::bigint[], $17::bytea[], $18::bigint[], $19::bigint[], $20::bigint[], $21::bigint[]) " \
+    "WITH ORDINALITY AS w (id, now, from_due, from_key, n, name, slots, starts, period, margin, i), " \
+    "LATERAL (SELECT ARRAY(" USED_NUMBERS ") AS numbers OFFSET 0) AS u, " \
+    "LATERAL (SELECT coalesce(sum(n::integer) FILTER (WHERE at > clock.now - w.period), 0) AS n, " \
+    "array_agg(ctid) FILTER (WHERE at <= clock.now - w.period) AS expired FROM @.rate WHERE w.starts > 0 AND function = w.name) AS r), "
+#define TENANT_ROOM "CASE WHEN t.name = '' THEN t.n WHEN NOT t.has_lock THEN 0 ELSE least(t.n, " \
+    "CASE WHEN t.slots > 0 THEN cardinality(t.numbers) END, CASE WHEN t.starts > 0 THEN greatest(t.n_starts, 0) END) END"
+#define WITH_FOUND "found AS MATERIALIZED (SELECT e.key, t.i, t.name, t.at, t.period, t.numbers[e.nth] AS number, " \
+    "CASE WHEN t.starts > 0 THEN t.at - t.at % greatest(t.period / 64, 1) END AS slice " \
+    "FROM tenants t, " FOUND_KEYS(TENANT_ROOM) " LIMIT (SELECT n FROM room)), "
+#define WITH_TENANTS_CLAIMED "tenants_claimed AS (INSERT INTO @.credit (function, number, host, lease, event) " \
+    "SELECT name, number, $1::bigint >> 40, $1::bigint, key FROM found WHERE number IS NOT NULL ON CONFLICT (function, number) " \
+    "DO UPDATE SET host = excluded.host, lease = excluded.lease, event = excluded.event, timeout_ms = 0), "
+#define WITH_TENANTS_COUNTED "tenants_counted AS (INSERT INTO @.rate AS r SELECT name, slice, at, count(*), period FROM found " \
+    "WHERE slice IS NOT NULL GROUP BY name, slice, at, period ON CONFLICT (function, slice) " \
+    "DO UPDATE SET at = greatest(r.at, excluded.at), n = r.n + excluded.n, period_ms = excluded.period_ms), " \
+    "expired AS (DELETE FROM @.rate WHERE ctid = ANY(ARRAY(SELECT unnest(expired) FROM tenants WHERE has_lock))), "
+/* For the next statement: whether each tenant's lock is held, its free slots, and whether its rate may be used up. */
+#define TELL_TENANTS "(SELECT set_config('lambdainvoke.tenants', array_agg(ARRAY[has_lock::int, cardinality(numbers), " \
+    "(starts > 0 AND n_starts <= n)::int] ORDER BY i)::text, true) FROM tenants) IS NOT NULL"
+#define OF_TENANT(n) "(SELECT current_setting('lambdainvoke.tenants')::bigint[])[t.i][" #n "]"
+
+/* Releases the order keys that a query gives (order_sql.c). Each row of the result has a lane, the earliest due time of its
+ * released events, and their number. The changes of a key remain if its next event is locked, or is placed before its first. */
+#define FIRST_OF_KEY(key) "FROM @.event f WHERE f.order_key = " key " AND f.due < " IN_LINE ""
+#define RELEASE(keys) "WITH k AS MATERIALIZED (SELECT f.key AS first, c.rows, CASE WHEN f.place <= c.place THEN f.key " \
+    "ELSE (SELECT key FROM @.event WHERE order_key = w.order_key AND place >= c.place ORDER BY place LIMIT 1) END AS next " \
+    "FROM (" keys ") AS w (order_key) CROSS JOIN LATERAL (SELECT array_agg(ctid) AS rows, min(abs(place)) AS place FROM @.order_change " \
+    "WHERE order_key = w.order_key) AS c LEFT JOIN LATERAL (SELECT f.key, f.place " FIRST_OF_KEY("w.order_key") " OFFSET 0) AS f " \
+    "ON true WHERE c.place IS NOT NULL), " \
+    "r AS (UPDATE @.event SET due = due - " IN_LINE " WHERE key = ANY(ARRAY(SELECT key FROM @.event " \
+    "WHERE key = ANY(ARRAY(SELECT next FROM k WHERE first IS NULL)) AND due >= " IN_LINE " FOR UPDATE SKIP LOCKED)) " \
+    "RETURNING key, lane, due), " \
+    "d AS (DELETE FROM @.order_change WHERE ctid = ANY(ARRAY(SELECT ctid FROM @.order_change WHERE ctid = ANY(ARRAY(" \
+    "SELECT unnest(rows) FROM k WHERE next IS NULL OR next = first OR next IN (SELECT key FROM r))) FOR UPDATE SKIP LOCKED))) " \
+    "SELECT lane::bigint, min(due), count(*) FROM r GROUP BY lane"
+
+#define EXPORT_EVENTS(position, condition, order) "SELECT e.key, e.id, e.accepted, e.due % " PARKED ", e.starts::bigint, " \
+    "e.failures::bigint, e.throttles::bigint, e.outcome::bigint, e.payload, coalesce(e.tail, ''), coalesce(e.record, ''), " \
+    "l.name, " position " FROM @.event e, LATERAL (SELECT name FROM @.lane WHERE id = e.lane OFFSET 0) AS l WHERE " condition \
+    " ORDER BY " order " LIMIT 500"
+#define GET_EVENT(more) ENTRY_COLUMNS("payload") more " FROM @.event WHERE key = " KEY_OF("$3", "$4", "$5")
+#define NEWS(more) "SELECT " NOW_MS ", l.revision, l.stamp" more " FROM (SELECT) AS one LEFT JOIN (" LAST_CHANGE ") AS l ON true"
+#define HAS_DUE_EVENT(lane) "(SELECT true FROM @.event WHERE lane = " lane " AND " IS_DUE " ORDER BY due DESC LIMIT 1)"
+#define NAME_OF(lane) "LATERAL (SELECT name FROM @.lane WHERE id = " lane " OFFSET 0) AS l"
+#define POLLED_LANES "2000"
+#define SWEPT_ROWS "1000"
+/* The last name of a page of `credit` or `rate`, if there may be another page. */
+#define LAST_OF_PAGE "SELECT (SELECT function FROM page ORDER BY function OFFSET " SWEPT_ROWS " - 1)"
+#define IS_UNUSED_LANE "NOT EXISTS (SELECT FROM @.event WHERE lane = l.id OFFSET 0) " \
+    "AND NOT EXISTS (SELECT FROM @.idempotency WHERE lane = l.id OFFSET 0) AND l.id NOT IN (SELECT lane FROM @.aside)"
 
 static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_SESSION] = "SELECT pg_backend_pid()::bigint",
@@ -210,6 +283,25 @@ static const char *const texts[LII_PG_N_SQL] = {
         "SELECT p.*, 0::bigint FROM a, @.put_unique(a.lane, a.id, a.accepted, a.due, a.starts, a.failures, a.throttles, a.sum, "
         "a.payload, a.tail, a.key) AS p "
         "UNION ALL SELECT lane, key, id, '00000000-0000-0000-0000-000000000000'::uuid, 0::bigint FROM repeated ORDER BY 3",
+    /* Gives the events their places in their order keys ($11). An earlier statement has put those without a payload, unless they
+     * were duplicates. Their rows are in the index event_moved. */
+    [LII_PG_PUT_ORDERED] =
+        "WITH u AS MATERIALIZED (SELECT * FROM unnest($1::bigint[], $2::uuid[], $3::bigint[], $4::bigint[], $5::bigint[], "
+        "$6::bigint[], $7::bigint[], $8::bigint[], $9::bytea[], $10::bytea[], $11::bytea[]) WITH ORDINALITY AS u (lane, id, accepted, due, "
+        "starts, failures, throttles, sum, payload, tail, key, n)), "
+        "c AS (INSERT INTO @.order_change (order_key) SELECT int4send(lane::int) || key FROM u ORDER BY n RETURNING place), "
+        "e AS MATERIALIZED (SELECT *, int4send(lane::int) || key AS order_key, (ARRAY(SELECT place FROM c ORDER BY place))[n] AS place FROM u), "
+        "i AS (INSERT INTO @.event (lane, id, accepted, due, starts, failures, throttles, sum, payload, tail, order_key, place) "
+        "SELECT lane, id, accepted, due, starts, failures, throttles, sum, payload, tail, order_key, place FROM e "
+        "WHERE payload IS NOT NULL ORDER BY n), "
+        "s AS MATERIALIZED (SELECT o.key, e.order_key, e.place FROM e, LATERAL (SELECT key FROM @.event WHERE id = e.id AND due <> accepted "
+        "AND lane + 0 = e.lane AND due >= " IN_LINE " AND order_key IS NULL OFFSET 0) AS o WHERE e.payload IS NULL) "
+        "UPDATE @.event o SET order_key = s.order_key, place = s.place FROM s WHERE o.key = ANY(ARRAY(SELECT key FROM s)) AND o.key = s.key",
+    /* $1 has the lanes of the order keys $2. */
+    [LII_PG_RELEASE_KEYS] =
+        RELEASE("SELECT DISTINCT int4send(lane::int) || key FROM unnest($1::bigint[], $2::bytea[]) AS u (lane, key)"),
+    [LII_PG_RELEASE_ANY] = RELEASE(
+        "SELECT DISTINCT order_key FROM @.order_change ORDER BY order_key LIMIT " LII_PG_TEXT_OF(LII_PG_MAX_RELEASES)),
     [LII_PG_RESOLVE] =
         "UPDATE @.event e SET outcome = r.outcome, record = r.record "
         "FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::bytea[]) AS r (key, lease, outcome, record) "
@@ -268,17 +360,28 @@ static const char *const texts[LII_PG_N_SQL] = {
         "UPDATE @.setting SET owner = $1::bigint WHERE owner = (SELECT s.owner FROM @.setting s JOIN @.batch b ON b.id = s.owner "
         "JOIN @.host h ON h.id = b.host WHERE s.owner > 0 AND h.is_gone LIMIT 1)",
     [LII_PG_OWNER] = "UPDATE @.batch SET host = $2::bigint WHERE id = $1::bigint",
-    [LII_PG_LANE] =
-        "INSERT INTO @.lane (name) VALUES ($1::bytea) ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id::bigint",
+    [LII_PG_LANE_IDS] = "SELECT l.id::bigint, l.name FROM (SELECT DISTINCT unnest($1::bytea[]) AS name) AS wanted, "
+                        "LATERAL (SELECT id, name FROM @.lane WHERE name = wanted.name OFFSET 0) AS l",
+    /* Keeps the lanes with these IDs from being deleted until the commit (upkeep.c). It divides by zero if one is gone. */
+    [LII_PG_KEEP_LANES] = "SELECT 1 / (count(*) = (SELECT count(DISTINCT id) FROM unnest($1::bigint[]) AS id))::int "
+                          "FROM (SELECT FROM @.lane WHERE id = ANY($1::bigint[]) FOR KEY SHARE) AS kept",
     /* A conflict alone would use up an ID. */
     [LII_PG_NEW_LANES] =
-        "INSERT INTO @.lane (name) SELECT n FROM unnest($1::bytea[]) AS n "
+        "INSERT INTO @.lane (name) SELECT DISTINCT n FROM unnest($1::bytea[]) AS n "
         "WHERE NOT EXISTS (SELECT FROM @.lane WHERE name = n OFFSET 0) ORDER BY n ON CONFLICT DO NOTHING",
-    [LII_PG_LANES] = "SELECT id::bigint, name FROM @.lane WHERE id > $1::bigint ORDER BY id",
+    [LII_PG_LANES] =
+        "SELECT id::bigint, name FROM @.lane WHERE id > $1::bigint AND NOT " LII_PG_IS_TENANT("name") " ORDER BY id",
+    /* The lanes of tenants that have events, or idempotency keys that were accepted from the time $1 on. */
+    [LII_PG_USED_TENANTS] =
+        "WITH RECURSIVE used (id) AS (SELECT 0 UNION ALL SELECT (SELECT lane FROM @.event WHERE lane > u.id ORDER BY lane LIMIT 1) "
+        "FROM used u WHERE u.id IS NOT NULL) SELECT u.id::bigint, l.name FROM (SELECT id FROM used UNION "
+        "SELECT lane FROM @.idempotency WHERE accepted >= $1::bigint) AS u, " NAME_OF(
+            "u.id") " WHERE " LII_PG_IS_TENANT("l.name") " ORDER BY 1",
     [LII_PG_COUNTS] = COUNTS_OF("@.event"),
     /* It stops after LII_PG_FEW events and one more, so that a sudden backlog cannot delay a heartbeat. */
-    [LII_PG_FEW_COUNTS] = COUNTS_OF(
-        "(SELECT lane, payload, tail, accepted, due, lease FROM @.event LIMIT " TEXT_OF(LII_PG_FEW) " + 1) AS e"),
+    [LII_PG_FEW_COUNTS] =
+        COUNTS_OF("(SELECT lane, payload, tail, accepted, due, lease FROM @.event LIMIT " LII_PG_TEXT_OF(
+            LII_PG_FEW) " + 1) AS e"),
     [LII_PG_OLD_KEYS] = "DELETE FROM @.idempotency WHERE accepted < $1::bigint",
     [LII_PG_TELL_KEYS] =
         "SELECT lane::bigint, key, id, accepted FROM @.idempotency WHERE accepted >= $1::bigint ORDER BY accepted",
@@ -363,7 +466,8 @@ static const char *const texts[LII_PG_N_SQL] = {
         "l.mode), l.granted FROM pg_locks l JOIN pg_class c ON c.oid = l.relation WHERE l.locktype = 'relation' "
         "AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database()) "
         "AND c.relnamespace = '@'::regnamespace "
-        "AND c.relname IN ('event', 'batch', 'host', 'lane', 'setting', 'meta', 'change', 'idempotency', 'failure', 'credit', 'rate') "
+        "AND c.relname IN ('event', 'batch', 'host', 'lane', 'setting', 'meta', 'change', 'idempotency', 'failure', 'credit', 'rate', "
+        "'order_change') "
         "AND l.mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock') "
         "ORDER BY 1, 3 DESC, 2 LIMIT 1",
     /* The positions in $1 of the keys whose rows are locked, and a description. */
@@ -377,17 +481,53 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_GONE] =
         "UPDATE @.host SET is_gone = true, ended = now() WHERE id = $1::bigint AND beat = $2::bigint AND NOT is_gone RETURNING 1",
     [LII_PG_LEAVE] = "UPDATE @.host SET is_gone = true, ended = now() WHERE id = $1::bigint",
-    /* The lanes with events that are due at $1. There are two ways to find them, and neither visits an empty lane. If $4
-     * is 1, `few` reads the whole index event_due. If it is 0, or if many events are due, `used` jumps from lane to lane.
-     * With EXISTS in place of LATERAL, the planner may read all due events instead of one of each lane. */
+    /* The lanes below the ID $5 with events that are due at $1. There are two ways to find them, and neither visits an empty
+     * lane. If $4 is 1, `used` reads the index event_due up to the next due event. If it is 0, it jumps from lane to lane. If it
+     * has stopped at its limit, a row without a name has the last ID. */
     [LII_PG_DUE_LANES] =
-        "WITH RECURSIVE few AS MATERIALIZED (SELECT lane FROM @.event WHERE $4::bigint = 1 AND lane > 0 AND " IS_DUE
-        " ORDER BY lane DESC LIMIT 256), "
-        "used (id) AS (SELECT 2147483647 WHERE $4::bigint = 0 OR (SELECT count(*) FROM few) = 256 UNION ALL "
-        "SELECT (SELECT lane FROM @.event WHERE lane < u.id ORDER BY lane DESC LIMIT 1) FROM used u WHERE u.id IS NOT NULL) "
-        "SELECT l.id::bigint, l.name FROM (SELECT lane FROM few UNION SELECT u.id FROM used u, "
-        "LATERAL (SELECT FROM @.event WHERE lane = u.id AND " IS_DUE " ORDER BY due DESC LIMIT 1) AS e) AS d, "
-        "LATERAL (SELECT id, name FROM @.lane WHERE id = d.lane OFFSET 0) AS l ORDER BY 1",
+        "WITH RECURSIVE used (id, n) AS (SELECT $5::bigint, 0 UNION ALL SELECT CASE $4::bigint WHEN 1 THEN (SELECT lane::bigint "
+        "FROM @.event WHERE lane < u.id AND " IS_DUE
+        " ORDER BY event.lane DESC, due DESC LIMIT 1) ELSE (SELECT lane::bigint FROM @.event "
+        "WHERE lane < u.id ORDER BY event.lane DESC LIMIT 1) END, n + 1 FROM used u WHERE u.id IS NOT NULL AND n < " POLLED_LANES
+        ") "
+        "SELECT u.id, l.name FROM (SELECT id FROM used u WHERE n > 0 AND id IS NOT NULL AND ($4::bigint = 1 OR " HAS_DUE_EVENT(
+            "u.id") ") OFFSET 0) AS u, " NAME_OF("u.id") " UNION ALL SELECT id, NULL FROM used WHERE n = " POLLED_LANES
+                                                         " AND id IS NOT NULL ORDER BY 1",
+    /* The same for the lanes without a tenant, and for those of the newest events after the key $4. A row without a name has
+     * the highest key. */
+    [LII_PG_DUE_FIRST] =
+        "WITH newest AS MATERIALIZED (SELECT key, lane, due, lease FROM @.event WHERE key > $4::bigint ORDER BY key DESC LIMIT 20000) "
+        "SELECT u.id::bigint, l.name FROM (SELECT lane AS id FROM newest WHERE " IS_DUE
+        " UNION SELECT id FROM (SELECT id FROM @.lane "
+        "WHERE NOT " LII_PG_IS_TENANT("name") " OFFSET 0) AS p WHERE " HAS_DUE_EVENT("p.id") ") AS u, " NAME_OF(
+            "u.id") " UNION ALL SELECT coalesce(max(key), 0), NULL FROM newest",
+    /* These two delete the unused lanes of tenants among the next rows after the ID $1 (upkeep.c). The result is the last ID, if
+     * there may be more rows. */
+    [LII_PG_LOCK_IDLE_LANES] =
+        "WITH page AS MATERIALIZED (SELECT * FROM @.lane WHERE id > $1::bigint ORDER BY id LIMIT " SWEPT_ROWS ") "
+        "SELECT (SELECT id::bigint FROM page ORDER BY id OFFSET " SWEPT_ROWS
+        " - 1), set_config('lambdainvoke.idle_lanes', "
+        "ARRAY(SELECT id FROM @.lane WHERE id = ANY(ARRAY(SELECT id FROM page l WHERE created < now() - interval '7 days' "
+        "AND " LII_PG_IS_TENANT("name") " AND " IS_UNUSED_LANE ")) FOR UPDATE SKIP LOCKED)::text, true)",
+    [LII_PG_FORGET_LANES] =
+        "DELETE FROM @.lane l WHERE id = ANY((SELECT current_setting('lambdainvoke.idle_lanes'))::integer[]) "
+        "AND " IS_UNUSED_LANE,
+    /* These two delete the free credits and the expired slices of tenants among the next rows after the name $1. A row that has
+     * changed since the statement began stays. */
+    [LII_PG_FORGET_CREDITS] =
+        "WITH page AS MATERIALIZED (SELECT * FROM @.credit WHERE function > $1::bytea ORDER BY function LIMIT " SWEPT_ROWS
+        "), "
+        "d AS (DELETE FROM @.credit WHERE ctid = ANY(ARRAY(SELECT locked.ctid FROM (SELECT * FROM page c WHERE " LII_PG_IS_TENANT(
+            "function") " AND (host = 0 OR " IS_SLOT " AND " HAS_ENDED " OR " IS_ABANDONED
+                        ") OFFSET 0) AS seen, LATERAL (SELECT ctid FROM @.credit "
+                        "WHERE function = seen.function AND number = seen.number AND host = seen.host AND lease = seen.lease "
+                        "FOR UPDATE SKIP LOCKED) AS locked))) " LAST_OF_PAGE,
+    [LII_PG_FORGET_RATES] =
+        "WITH page AS MATERIALIZED (SELECT * FROM @.rate WHERE function > $1::bytea ORDER BY function LIMIT " SWEPT_ROWS
+        "), "
+        "d AS (DELETE FROM @.rate WHERE ctid = ANY(ARRAY(SELECT locked.ctid FROM (SELECT * FROM page WHERE period_ms > 0 "
+        "AND at + period_ms < (SELECT " NOW_MS ") OFFSET 0) AS seen, LATERAL (SELECT ctid FROM @.rate "
+        "WHERE function = seen.function AND slice = seen.slice AND at = seen.at FOR UPDATE SKIP LOCKED) AS locked))) " LAST_OF_PAGE,
     /* Deletes the hosts that have been gone for an hour. The advisory lock lets only one host do this at a time,
      * because it scans all events. */
     [LII_PG_FORGET_HOSTS] =
@@ -419,29 +559,57 @@ static const char *const texts[LII_PG_N_SQL] = {
     /* Tries the lock of the function $1. With it, the function gets $2 rows of credits, loses the starts that are older than
      * its period $3, and $5 starts of the slice $4. The take is a statement of its own, so it sees all that the previous holder
      * has written. */
-    [LII_PG_PREPARE_LIMITS] =
-        "WITH l AS MATERIALIZED (SELECT set_config('lambdainvoke.has_lock', pg_try_advisory_xact_lock(hashtextextended("
-        "encode($1::bytea, 'escape'), '@.rate'::regclass::oid::bigint))::text, true)::boolean AS has_lock), "
-        "c AS (INSERT INTO @.credit (function, number) SELECT $1::bytea, n FROM generate_series(1, $2::bigint) AS n "
-        "WHERE (SELECT has_lock FROM l) AND NOT EXISTS (SELECT FROM @.credit WHERE function = $1::bytea AND number = n OFFSET 0) "
-        "ON CONFLICT DO NOTHING), "
-        "d AS (DELETE FROM @.rate WHERE $3::bigint > 0 AND (SELECT has_lock FROM l) AND function = $1::bytea "
-        "AND slice <> $4::bigint AND at <= (SELECT " NOW_MS ") - $3::bigint), "
-        "u AS (UPDATE @.rate SET n = greatest(n - $5::bigint, 0) WHERE $5::bigint > 0 AND (SELECT has_lock FROM l) "
-        "AND function = $1::bytea AND slice = $4::bigint) "
-        "SELECT has_lock::int::bigint FROM l",
+    [LII_PG_PREPARE_LIMITS] = "WITH l AS MATERIALIZED (SELECT set_config('lambdainvoke.has_lock', " TRY_LOCK(
+        "$1") "::text, true)::boolean AS has_lock), "
+              "c AS (INSERT INTO @.credit (function, number) SELECT $1::bytea, n FROM generate_series(1, $2::bigint) AS n "
+              "WHERE (SELECT has_lock FROM l) AND NOT EXISTS (SELECT FROM @.credit WHERE function = $1::bytea AND number = n OFFSET 0) "
+              "ON CONFLICT DO NOTHING), "
+              "d AS (DELETE FROM @.rate WHERE $3::bigint > 0 AND (SELECT has_lock FROM l) AND function = $1::bytea "
+              "AND slice <> $4::bigint AND at <= (SELECT " NOW_MS ") - $3::bigint), "
+              "u AS (UPDATE @.rate SET n = greatest(n - $5::bigint, 0) WHERE $5::bigint > 0 AND (SELECT has_lock FROM l) "
+              "AND function = $1::bytea AND slice = $4::bigint) "
+              "SELECT has_lock::int::bigint FROM l",
     /* LII_PG_TAKE for the function $10, which has $11 slots, and $13 starts in $14 milliseconds. 0 stands for no such limit.
      * $12 has the leases that have ended on this host, by the number of their slot. A start counts as $15 milliseconds late.
      * Each row of the result ends in its position, its slot and its slice. */
-    [LII_PG_TAKE_LIMITED] = "WITH " WITH_FREE WITH_CLOCK WITH_ROOM WITH_TAKEN WITH_CLAIMED WITH_COUNTED WITH_ASKED
-                            "SELECT *, CASE WHEN $13::bigint > 0 THEN (SELECT slice FROM clock) END FROM paired",
+    [LII_PG_TAKE_LIMITED] = "WITH " WITH_FREE WITH_CLOCK WITH_ROOM WITH_TAKEN(TAKE_DUE("(SELECT n FROM room)"))
+        WITH_CLAIMED WITH_COUNTED WITH_ASKED
+    "SELECT *, CASE WHEN $13::bigint > 0 THEN (SELECT slice FROM clock) END FROM paired",
     /* LII_PG_NEXT_DUE after that take, or NULL. The number of slots that it has found follows, and the time until the
      * function $6 may start an event, if it has $7 starts in $8 milliseconds. */
     [LII_PG_AFTER_LIMITED] =
-        "SELECT (" NEXT_DUE "), coalesce(nullif(current_setting('lambdainvoke.n_free', true), ''), '0')::bigint, "
-        "greatest((SELECT max(at) FROM (SELECT at, sum(n) OVER (ORDER BY at DESC) AS n_since FROM @.rate "
-        "WHERE $7::bigint > 0 AND function = $6::bytea) AS r WHERE n_since >= $7::bigint) + $8::bigint - " NOW_MS
-        ", 0)",
+        "SELECT (" NEXT_DUE
+        "), coalesce(nullif(current_setting('lambdainvoke.n_free', true), ''), '0')::bigint, " RATE_WAIT("$6", "$7",
+                                                                                                         "$8"),
+    /* LII_PG_TAKE for many lanes. $2 to $5 are arrays, and $10 says how many events each lane may give. */
+    [LII_PG_TAKE_TENANTS] = "WITH found AS MATERIALIZED (SELECT e.key, t.i FROM unnest(" LANES_OF_TAKE
+                            ", $10::bigint[]) WITH ORDINALITY "
+                            "AS t (id, now, from_due, from_key, n, i), " FOUND_KEYS(
+                                "t.n") " LIMIT $6::bigint) " TAKE_KEYS("SELECT key FROM found") ", " OF_FOUND("i"),
+    [LII_PG_AFTER_TENANTS] = "SELECT (" NEXT_DUE_OF(
+        "t.id", "t.from_due", "t.from_key") ") FROM unnest($1::bigint[], $2::bigint[], "
+                                            "$3::bigint[]) WITH ORDINALITY AS t (id, from_due, from_key, i) ORDER BY i",
+    /* The take is a statement of its own, so it sees all that the previous holders of these locks have written. An empty name
+     * stands for a tenant without limits. */
+    [LII_PG_LOCK_TENANTS] =
+        "SELECT FROM set_config('lambdainvoke.tenant_locks', ARRAY(SELECT CASE name WHEN '' THEN false "
+        "ELSE " TRY_LOCK("name") " END FROM unnest($1::bytea[]) AS name)::text, true)",
+    [LII_PG_AWAIT_TENANT] = "SELECT pg_advisory_xact_lock(" LOCK_OF("$1") ")",
+    /* LII_PG_TAKE_LIMITED for many lanes. $16 says how many events each lane may give. Its tenant $17 has $18 slots, and $19
+     * starts in $20 milliseconds, which count as $21 milliseconds late. The text is too long for one literal, so it goes on in
+     * `endings`. Each row of the result ends in its tenant's slot and slice, and in the position of its lane. */
+    [LII_PG_TAKE_LIMITED_TENANTS] = "WITH " WITH_FREE WITH_CLOCK WITH_ROOM WITH_TENANTS WITH_FOUND,
+    /* LII_PG_AFTER_TENANTS, and for each tenant $6 whether the take had its lock, its free slots, and the time until its next start. */
+    [LII_PG_AFTER_LIMITED_TENANTS] =
+        "SELECT (" NEXT_DUE_OF("t.id", "t.from_due", "t.from_key") "), " OF_TENANT(1) ", " OF_TENANT(2) ", CASE " OF_TENANT(
+            3) " WHEN 1 THEN " RATE_WAIT("t.name", "t.starts",
+                                         "t.period") " ELSE 0 END FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], "
+                                                     "$6::bytea[], $7::bigint[], $8::bigint[]) WITH ORDINALITY AS t (id, from_due, from_key, name, starts, period, i) ORDER BY i",
+    /* The tenants $1 lose $3 starts of their slices $2. */
+    [LII_PG_RETURN_STARTS] =
+        "WITH u AS MATERIALIZED (SELECT * FROM unnest($1::bytea[], $2::bigint[], $3::bigint[]) AS u (name, slice, n) WHERE " TRY_LOCK(
+            "name") ") "
+                    "UPDATE @.rate r SET n = greatest(r.n - u.n, 0) FROM u WHERE r.function = ANY($1::bytea[]) AND r.function = u.name AND r.slice = u.slice",
     /* The starts of a rate that has been removed. No period is longer than 366 days. */
     [LII_PG_FORGET_STARTS] = "DELETE FROM @.rate WHERE at < (SELECT " NOW_MS ") - 367 * 86400000::bigint",
     /* Turns slots into borrowed credits. */
@@ -456,12 +624,13 @@ static const char *const texts[LII_PG_N_SQL] = {
         " OFFSET 0) AS seen, LATERAL (SELECT function, number FROM @.credit "
         "WHERE function = seen.function AND number = seen.number AND host = $1::bigint AND lease = seen.lease "
         "FOR UPDATE SKIP LOCKED) AS locked)",
-    [LII_PG_VACUUM] = "VACUUM (SKIP_LOCKED, TRUNCATE false) @.event",
-    [LII_PG_EXPORT] =
-        "SELECT e.key, e.id, e.accepted, e.due % " PARKED
-        ", e.starts::bigint, e.failures::bigint, e.throttles::bigint, e.outcome::bigint, "
-        "e.payload, coalesce(e.tail, ''), coalesce(e.record, ''), l.name FROM @.event e JOIN @.lane l ON l.id = e.lane "
-        "WHERE e.key > $1::bigint ORDER BY e.key LIMIT 500",
+    [LII_PG_VACUUM] = "VACUUM (SKIP_LOCKED, TRUNCATE false) @.event, @.order_change, @.rate",
+    /* A page of events after the position $1, $2. */
+    [LII_PG_EXPORT] = EXPORT_EVENTS("$1::bytea, e.key", "e.key > $2::bigint AND e.order_key IS NULL", "e.key"),
+    [LII_PG_EXPORT_ORDERED] = EXPORT_EVENTS("e.order_key, e.place",
+                                            "e.order_key IS NOT NULL AND e.place IS NOT NULL "
+                                            "AND (e.order_key, e.place) > ($1::bytea, $2::bigint)",
+                                            "e.order_key, e.place"),
     [LII_PG_EXPORT_SETTINGS] = "SELECT tab, key, value FROM @.setting WHERE value IS NOT NULL ORDER BY tab, key",
     [LII_PG_CLUSTER] =
         "SELECT json_build_object('Hosts', (SELECT coalesce(json_agg(json_build_object('Name', name, 'Place', place, 'Started', "
@@ -498,8 +667,10 @@ static const char *const texts[LII_PG_N_SQL] = {
     /* The first waiter has $2 milliseconds to take it. */
     [LII_PG_UNLOCK] = "UPDATE @.change_lock SET holder = coalesce(waiters[1], 0), waiters = waiters[2:], " LOCK_ENDS(
         "$2::bigint") " WHERE id = 1 AND holder = $1::bigint",
-    [LII_PG_NEWS] = "SELECT " NOW_MS ", l.revision, l.stamp FROM (SELECT) AS one LEFT JOIN (" LAST_CHANGE
-                    ") AS l ON true",
+    [LII_PG_NEWS] = NEWS(""),
+    /* The same, the oldest version that may share the tables, and whether an order key has changed. */
+    [LII_PG_LOOK] = NEWS(
+        ", (SELECT oldest::bigint FROM @.meta), (SELECT 1::bigint FROM @.order_change ORDER BY order_key LIMIT 1)"),
     /* The channel has the name of the schema. */
     [LII_PG_LISTEN] = "LISTEN @",
     [LII_PG_NOTIFY] = "SELECT pg_notify(btrim('@', '\"'), concat_ws(' ', $1::bigint, $2::bigint, revision, stamp)) "
@@ -558,10 +729,12 @@ static const char *const texts[LII_PG_N_SQL] = {
     [LII_PG_LIST_NEW] = PAGE("@.event", "failures = 0 AND " IS_WAITING),
     [LII_PG_LIST_RETRYING] = PAGE("@.event", "failures > 0 AND " IS_WAITING),
     /* An index of leases would slow down every take. Events are taken in order, so the running ones are at the front. */
-    [LII_PG_LIST_RUNNING] =
-        PAGE("(SELECT * FROM @.event WHERE lane = $3::bigint ORDER BY due, key LIMIT " TEXT_OF(LII_PG_FEW) ") AS e",
-             "NOT " IS_WAITING),
-    [LII_PG_GET_EVENT] = ENTRY_COLUMNS("payload") "FROM @.event WHERE key = " KEY_OF("$3", "$4", "$5"),
+    [LII_PG_LIST_RUNNING] = PAGE(
+        "(SELECT * FROM @.event WHERE lane = $3::bigint ORDER BY due, key LIMIT " LII_PG_TEXT_OF(LII_PG_FEW) ") AS e",
+        "NOT " IS_WAITING),
+    /* A key may have no first event for a moment, until it is released. */
+    [LII_PG_GET_EVENT] = GET_EVENT(", CASE WHEN due >= " IN_LINE " THEN nullif(coalesce((SELECT f.id " FIRST_OF_KEY(
+        "event.order_key") "), (SELECT f.id FROM @.event f WHERE f.order_key = event.order_key AND f.place IS NOT NULL ORDER BY f.place LIMIT 1)), id) END"),
     [LII_PG_COUNT_FAILED] =
         "WITH RECURSIVE f (name) AS (SELECT '' COLLATE \"C\" UNION ALL SELECT (SELECT min(" LII_PG_FAILED_FUNCTION
         ") " FAILED_ROWS " AND " LII_PG_FAILED_FUNCTION " > f.name) FROM f WHERE name IS NOT NULL) "
@@ -574,17 +747,38 @@ static const char *const texts[LII_PG_N_SQL] = {
         "SELECT current_setting('fsync'), current_setting('synchronous_commit'), current_setting('synchronous_standby_names')",
 };
 
-char *lii_pg_sql_text(const lii_pg *q, const char *text)
+static const char *const endings[LII_PG_N_SQL] = {
+    [LII_PG_TAKE_LIMITED_TENANTS] = WITH_TAKEN(TAKE_KEYS("SELECT key FROM found"))
+        WITH_CLAIMED WITH_COUNTED WITH_TENANTS_CLAIMED WITH_TENANTS_COUNTED WITH_ASKED
+    "SELECT *, CASE WHEN $13::bigint > 0 THEN (SELECT slice FROM clock) END, " OF_FOUND("number") ", " OF_FOUND(
+        "slice") ", " OF_FOUND("i") " FROM paired WHERE " TELL_TENANTS,
+};
+
+/* A visit or an export does not upgrade the tables. These take the place of statements that need LII_PG_HAS_TENANTS. */
+static const char *const older_texts[LII_PG_N_SQL] = {
+    [LII_PG_VACUUM] = "VACUUM (SKIP_LOCKED, TRUNCATE false) @.event",
+    [LII_PG_EXPORT] = EXPORT_EVENTS("$1::bytea, e.key", "e.key > $2::bigint", "e.key"),
+    [LII_PG_LOOK] = NEWS(", 0::bigint, 0::bigint"),
+    [LII_PG_GET_EVENT] = GET_EVENT(""),
+};
+
+static void add_sql(const lii_pg *q, lii_buf *out, const char *text)
 {
-    const char *at;
+    for (const char *at; (at = strchr(text, '@')) != NULL; text = at + 1) {
+        lii_buf_add(out, text, (size_t)(at - text));
+        lii_buf_add_z(out, q->schema);
+    }
+    lii_buf_add_z(out, text);
+}
+
+static char *join_sql(const lii_pg *q, const char *text, const char *ending)
+{
     lii_buf out;
 
     lii_buf_init(&out, &q->allocator);
-    for (; (at = strchr(text, '@')) != NULL; text = at + 1) {
-        lii_buf_add(&out, text, (size_t)(at - text));
-        lii_buf_add_z(&out, q->schema);
-    }
-    lii_buf_add_z(&out, text);
+    add_sql(q, &out, text);
+    if (ending)
+        add_sql(q, &out, ending);
     lii_buf_add_byte(&out, '\0');
     if (out.status == LI_OK)
         return lii_buf_take(&out, NULL);
@@ -592,11 +786,18 @@ char *lii_pg_sql_text(const lii_pg *q, const char *text)
     return NULL;
 }
 
+char *lii_pg_sql_text(const lii_pg *q, const char *text)
+{
+    return join_sql(q, text, NULL);
+}
+
 /* A visit only needs to know which lanes have events, so it counts one of each. */
 static const char *text_of_statement(const lii_pg *q, int i)
 {
     if (q->is_visit && (i == LII_PG_COUNTS || i == LII_PG_FEW_COUNTS))
         return COUNTS_OF("@.lane l, LATERAL (SELECT * FROM @.event WHERE lane = l.id ORDER BY due, key LIMIT 1) AS e");
+    if (q->version < LII_PG_HAS_TENANTS && older_texts[i])
+        return older_texts[i];
     return texts[i] ? texts[i] : lii_pg_message_sql[i];
 }
 
@@ -605,7 +806,8 @@ int lii_pg_sql_make(lii_pg *q)
     int i;
 
     for (i = 0; i < LII_PG_N_SQL; i++) {
-        q->sql[i] = lii_pg_sql_text(q, text_of_statement(q, i));
+        lii_free(&q->allocator, q->sql[i]);
+        q->sql[i] = join_sql(q, text_of_statement(q, i), endings[i]);
         if (!q->sql[i])
             return -1;
         snprintf(q->names[i], sizeof q->names[i], "lambdainvoke %08x",

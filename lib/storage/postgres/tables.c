@@ -77,17 +77,24 @@ static const char change_lock[] =
     "    PERFORM set_config('lambdainvoke.writer', own_writer::text, true);\n"
     "END $$;\n";
 
+/* An older host rewrites the row of meta. A submit() with an old snapshot cannot see that host, and then fails instead of
+ * locking it out. */
+#define ADMIT_HOST \
+    "CREATE OR REPLACE FUNCTION @.admit_host() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN\n" \
+    "    IF NEW.version < " LII_PG_TEXT_OF(LII_PG_HAS_TENANTS) " THEN\n" \
+    "        UPDATE @.meta SET oldest = oldest;\n" \
+    "    END IF;\n" \
+    "    IF NEW.version < (SELECT oldest FROM @.meta FOR SHARE) THEN\n" \
+    "        RAISE feature_not_supported USING MESSAGE = 'a newer release of lambdainvoke has upgraded these tables';\n" \
+    "    END IF;\n" \
+    "    RETURN NEW;\n" \
+    "END $$;\n"
+
 /* Each host says which version it has; those of release 0.2 get the default. meta.oldest rises when the last older host
  * has gone. A library reads it when it opens the database, and the trigger stops one that has read it just before, or
  * that returns after it was considered dead. */
 static const char host_versions[] =
-    "ALTER TABLE @.host ADD COLUMN IF NOT EXISTS version integer NOT NULL DEFAULT 2;\n"
-    "CREATE OR REPLACE FUNCTION @.admit_host() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN\n"
-    "    IF NEW.version < (SELECT oldest FROM @.meta FOR SHARE) THEN\n"
-    "        RAISE feature_not_supported USING MESSAGE = 'a newer release of lambdainvoke has upgraded these tables';\n"
-    "    END IF;\n"
-    "    RETURN NEW;\n"
-    "END $$;\n"
+    "ALTER TABLE @.host ADD COLUMN IF NOT EXISTS version integer NOT NULL DEFAULT 2;\n" ADMIT_HOST
     "DROP TRIGGER IF EXISTS admit_host ON @.host;\n"
     "CREATE TRIGGER admit_host BEFORE INSERT ON @.host FOR EACH ROW EXECUTE FUNCTION @.admit_host();\n"
     "CREATE OR REPLACE FUNCTION @.raise_oldest(wanted integer) RETURNS integer LANGUAGE plpgsql AS $$ BEGIN\n"
@@ -129,6 +136,15 @@ static const char limits_in_takes[] =
     "CREATE TABLE IF NOT EXISTS @.rate (function bytea NOT NULL, slice bigint NOT NULL, at bigint NOT NULL, n bigint NOT NULL,\n"
     "    PRIMARY KEY (function, slice)) WITH (fillfactor = 50);\n";
 
+/* A host reads only the lanes without a tenant. upkeep.c deletes the others when they are old and unused. */
+static const char lanes_of_tenants[] =
+    "ALTER TABLE @.lane ADD COLUMN IF NOT EXISTS created timestamptz NOT NULL DEFAULT now();\n"
+    "CREATE INDEX IF NOT EXISTS lane_without_tenant ON @.lane (id) WHERE NOT " LII_PG_IS_TENANT("name") ";\n";
+
+/* The period is that of a tenant's rate, and 0 for a function's. */
+static const char rates_of_tenants[] =
+    "ALTER TABLE @.rate ADD COLUMN IF NOT EXISTS period_ms bigint NOT NULL DEFAULT 0;\n";
+
 /* Takes the place of guard_change() for a write that may overwrite. A host skips the changes that are marked as its own.
  * If the write overwrites a change that the host may be applying at this moment, it stays unmarked and is read again. */
 static const char mark_writer[] =
@@ -146,7 +162,8 @@ static const char successor_column[] =
 
 /* The functions p that run with their owner's rights, each beside a table c that it writes. */
 #define DEFINERS \
-    "FROM (VALUES ('log_change', 'change'), ('follow_cancelled', 'event'), ('take_key', 'event')) d (function, tab)\n" \
+    "FROM (VALUES ('log_change', 'change'), ('follow_cancelled', 'event'), ('take_key', 'event'),\n" \
+    "        ('begin_submit', 'event'), ('end_submit', 'event')) d (function, tab)\n" \
     "        JOIN pg_proc p ON p.oid = to_regprocedure('@.' || d.function || '()')\n" \
     "        JOIN pg_class c ON c.oid = to_regclass('@.' || d.tab)"
 /* Those of the keys that belong to another role than their table, and that this role may not alter. */
@@ -168,18 +185,19 @@ static const char secure_definers[] =
     "    END LOOP;\n"
     "END $$;\n";
 
-/* The schema's owner may drop a function that it may not alter. The two functions and their triggers must follow. */
-static const char drop_stray_definers[] = "DO $$ BEGIN\n"
-                                          "    IF EXISTS (SELECT " STRAY_DEFINERS ") THEN\n"
-                                          "        DROP FUNCTION @.follow_cancelled, @.take_key CASCADE;\n"
-                                          "    END IF;\n"
-                                          "END $$;\n";
+/* The schema's owner may drop a function that it may not alter. The functions and their triggers must follow. */
+static const char drop_stray_definers[] =
+    "DO $$ BEGIN\n"
+    "    IF EXISTS (SELECT " STRAY_DEFINERS ") THEN\n"
+    "        DROP FUNCTION IF EXISTS @.follow_cancelled, @.take_key, @.begin_submit, @.end_submit CASCADE;\n"
+    "    END IF;\n"
+    "END $$;\n";
 
-/* The same for two functions that run with their caller's rights. Their new definitions must follow. */
+/* The same for functions that run with their caller's rights. Their new definitions must follow. */
 static const char drop_stray_functions[] =
     "DO $$ DECLARE f record; BEGIN\n"
     "    FOR f IN SELECT oid::regprocedure AS name FROM pg_proc WHERE pronamespace = '@'::regnamespace\n"
-    "        AND proname IN ('release_successor', 'put_unique') AND NOT pg_has_role(proowner, 'USAGE') LOOP\n"
+    "        AND proname IN ('release_successor', 'put_unique', 'leave_order', 'create_lanes') AND NOT pg_has_role(proowner, 'USAGE') LOOP\n"
     "        EXECUTE format('DROP FUNCTION %s CASCADE', f.name);\n"
     "    END LOOP;\n"
     "END $$;\n";
@@ -202,8 +220,9 @@ static const char failed_index[] =
 
 /* The SQL that each version of the schema adds. Hosts of the previous version keep running during an upgrade, and may
  * start after it. Therefore a new column has a default, and nothing is removed. A later version locks only one table,
- * or it could deadlock with a host. An administrator may safely run all of it again. So only the last version that
- * changes a function defines it, which leaves nothing to version 7.
+ * or it could deadlock with a host. Its SQL for other tables has the negated version, and runs in a transaction before it.
+ * An administrator may safely run all of it again. So a function has only its latest definition, which leaves nothing to
+ * version 7.
  *
  * No index covers a column that a lease changes. Taking an event is thus a HOT update, as long as its page has room for
  * a second version of each row.
@@ -280,6 +299,31 @@ static const struct {
     { 9, limits_in_takes },
     { 9, GRANT_AS_EVENT("rate") },
     { 9, "UPDATE @.meta SET version = 9 WHERE version < 9;\n" },
+    { -10, lanes_of_tenants },
+    { -10, rates_of_tenants },
+    { 10, lii_pg_sql_order_tables },
+    { 10, GRANT_AS_EVENT("order_change") },
+    { 10, ADMIT_HOST },
+    { 10, drop_stray_functions },
+    { 10, lii_pg_sql_successors },
+    { 10, lii_pg_sql_put_unique },
+    { 10, lii_pg_sql_leave_order },
+    { 10, lii_pg_sql_create_lanes },
+    { 10, drop_stray_definers },
+    { 10, lii_pg_sql_key_at_commit },
+    { 10, lii_pg_sql_commit_trigger },
+    { 10, lii_pg_sql_before_key },
+    { 10, lii_pg_sql_insert_trigger },
+    { 10, lii_pg_sql_begin_submit },
+    { 10, lii_pg_sql_end_submit },
+    { 10, lii_pg_sql_submit_triggers },
+    { 10, secure_definers },
+    { 10, lii_pg_sql_submit },
+    { 10, lii_pg_sql_submit_unique },
+    { 10, lii_pg_sql_submit_replacing },
+    { 10, lii_pg_sql_name_domain },
+    { 10, lii_pg_sql_submit_ordered },
+    { 10, "UPDATE @.meta SET version = 10 WHERE version < 10;\n" },
     { 0, failed_index } /* it locks another table, so try_repair creates it */
 };
 enum { TABLES = sizeof tables / sizeof tables[0] };
@@ -417,13 +461,21 @@ static li_status add_version(lii_pg *q, int wanted, li_error *err)
     int version, oldest;
     li_status status = look(q, &version, &oldest, err);
 
-    if (status != LI_OK || version >= wanted)
+    if (status != LI_OK || version >= abs(wanted))
         return status;
     status = run(q, SHORT_LOCK_TIMEOUT, err);
     for (size_t i = 0; i < TABLES && status == LI_OK; i++)
         if (tables[i].version == wanted)
             status = i == 0 ? create_first_tables(q, err) : run(q, tables[i].sql, err);
     return status;
+}
+
+static int has_sql_of(int version)
+{
+    for (size_t i = 0; i < TABLES; i++)
+        if (tables[i].version == version)
+            return 1;
+    return 0;
 }
 
 /* Upgrades the tables by one version. Hosts that start together wait for each other at the advisory lock, which blocks
@@ -433,6 +485,8 @@ static li_status bring_up_to(lii_pg *q, int wanted, li_error *err)
     static const char begin[] = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '10s'; "
                                 "SELECT pg_advisory_xact_lock(1279347017, 0)";
 
+    if (wanted < 0 && !has_sql_of(wanted))
+        return LI_OK;
     for (int n_tries = 1;; n_tries++) {
         li_status status = run(q, begin, err);
 
@@ -478,8 +532,10 @@ static void repair_definers(lii_pg *q)
 
     try_repair(q, (const char *const[]){ secure_definers, NULL });
     if (has_rows(q, "SELECT " STRAY_DEFINERS " AND pg_has_role(c.relowner, 'USAGE')"))
-        try_repair(q, (const char *const[]){ drop_stray_definers, lii_pg_sql_key_at_commit, lii_pg_sql_commit_trigger,
-                                             lii_pg_sql_before_key, lii_pg_sql_insert_trigger, secure_definers, NULL });
+        try_repair(q,
+                   (const char *const[]){ drop_stray_definers, lii_pg_sql_key_at_commit, lii_pg_sql_commit_trigger,
+                                          lii_pg_sql_before_key, lii_pg_sql_insert_trigger, lii_pg_sql_begin_submit,
+                                          lii_pg_sql_end_submit, lii_pg_sql_submit_triggers, secure_definers, NULL });
     q->has_powerless_triggers = has_rows(q, powerless);
 }
 
@@ -528,7 +584,7 @@ static li_status upgrade(lii_pg *q, li_error *err)
     li_error failure = LI_ERROR_INIT;
 
     for (; q->version < LII_PG_SCHEMA; q->version++)
-        if (bring_up_to(q, q->version + 1, &failure) != LI_OK)
+        if (bring_up_to(q, -(q->version + 1), &failure) != LI_OK || bring_up_to(q, q->version + 1, &failure) != LI_OK)
             return explain_failed_upgrade(q, &failure, err);
     return LI_OK;
 }
@@ -548,6 +604,7 @@ li_status lii_pg_schema_ready(lii_pg *q, int may_make, li_error *err)
                         "%s: the tables have schema version %d, but this library supports version %d", q->place,
                         version, LII_PG_SCHEMA);
     q->version = version;
+    atomic_store(&q->allows_tenants, oldest >= LII_PG_HAS_TENANTS);
     if (!may_make)
         return version < LII_PG_SCHEMA ? LI_OK : try_statements(q, err);
     status = upgrade(q, err);

@@ -15,7 +15,8 @@ uint32_t lii_pg_sum(const lii_pg *q, const li_id *id, const char *payload, uint3
 
 /* ---- rows become events */
 
-/* The row has EVENT_COLUMNS, and after LII_PG_TAKE also the successor. LII_PG_TAKE_LIMITED adds three more. */
+/* The row has EVENT_COLUMNS, and after LII_PG_TAKE also the successor. LII_PG_TAKE_LIMITED adds three more, and
+ * LII_PG_TAKE_LIMITED_TENANTS another three. */
 static lii_pg_event *read_event(lii_pg *q, const PGresult *result, int row, uint32_t lane, uint64_t lease)
 {
     li_slice payload = lii_pg_bytes(result, row, 10);
@@ -37,6 +38,10 @@ static lii_pg_event *read_event(lii_pg *q, const PGresult *result, int row, uint
     if (PQnfields(result) > 17) {
         e->credit = PQgetisnull(result, row, 16) ? 0 : (uint32_t)lii_pg_number(result, row, 16);
         e->slice = PQgetisnull(result, row, 17) ? 0 : lii_pg_number(result, row, 17);
+    }
+    if (PQnfields(result) > 19) {
+        e->tenant_credit = PQgetisnull(result, row, 18) ? 0 : (uint32_t)lii_pg_number(result, row, 18);
+        e->tenant_slice = PQgetisnull(result, row, 19) ? 0 : lii_pg_number(result, row, 19);
     }
     h->due_ms = lii_pg_from_db(q, e->row_due);
     h->starts = (uint8_t)lii_pg_number(result, row, 4);
@@ -70,6 +75,8 @@ static int by_due(const void *a, const void *b)
     const lii_pg_event *x = *(lii_pg_event *const *)a;
     const lii_pg_event *y = *(lii_pg_event *const *)b;
 
+    if (x->header.lane != y->header.lane)
+        return x->header.lane < y->header.lane ? -1 : 1;
     if (x->row_due != y->row_due)
         return x->row_due < y->row_due ? -1 : 1;
     return x->key < y->key ? -1 : x->key > y->key;
@@ -92,8 +99,8 @@ static void set_aside(lii_pg *q, lii_pg_event *e)
     lii_pg_note(q, LI_QUEUE_NOTE_QUARANTINED, &id, name, "checksum mismatch");
 }
 
-li_status lii_pg_read_events(lii_pg *q, const PGresult *result, uint32_t lane, uint64_t lease, lii_pg_event **events,
-                             size_t *n)
+li_status lii_pg_read_events(lii_pg *q, const PGresult *result, const uint32_t *lanes, size_t n_lanes, uint64_t lease,
+                             lii_pg_event **events, size_t *n)
 {
     int i;
     int rows = PQntuples(result);
@@ -102,7 +109,9 @@ li_status lii_pg_read_events(lii_pg *q, const PGresult *result, uint32_t lane, u
 
     *n = 0;
     for (i = 0; i < rows; i++) {
-        events[i] = read_event(q, result, i, lane, lease);
+        uint64_t position = n_lanes > 1 ? lii_pg_number(result, i, PQnfields(result) - 1) : 1;
+
+        events[i] = read_event(q, result, i, lanes[position - 1], lease);
         if (!events[i]) {
             while (i > 0)
                 lii_free(&q->allocator, events[--i]);
@@ -209,17 +218,6 @@ li_status lii_pg_ask_free(lii_pg *q, lii_pg_call *call, PGresult **result)
     return status;
 }
 
-uint32_t lii_pg_id_of_lane(lii_pg *q, uint32_t number)
-{
-    uint32_t id = 0;
-
-    pthread_mutex_lock(&q->lock);
-    if (number < q->locked.n_lanes)
-        id = q->locked.lanes[number].id;
-    pthread_mutex_unlock(&q->lock);
-    return id;
-}
-
 /* It may read the whole lane, so it is not a part of the take, whose connection the workers need. */
 static li_status find_key(lii_pg *q, uint32_t lane, const li_id *id, uint64_t *key)
 {
@@ -246,16 +244,20 @@ static li_status take_key(lii_pg *q, uint32_t number, uint64_t key, uint64_t unt
     PGresult *result = NULL;
     lii_pg_call call;
     li_status status;
+    int is_forgotten;
     uint64_t mine;
     size_t n = 0;
 
     pthread_mutex_lock(&q->take.lock);
     pthread_mutex_lock(&q->lock);
-    mine = lii_pg_new_lease_locked(q);
+    is_forgotten = !q->locked.lanes[number].name;
+    mine = is_forgotten ? 0 : lii_pg_new_lease_locked(q);
+    if (mine != 0)
+        q->locked.lanes[number].n_uses++;
     pthread_mutex_unlock(&q->lock);
     if (mine == 0) {
         pthread_mutex_unlock(&q->take.lock);
-        return LI_E_IO;
+        return is_forgotten ? LI_E_NOT_FOUND : LI_E_IO;
     }
     lii_pg_call_init(&call, LII_PG_TAKE_ID);
     lii_pg_add_number(&call, mine);
@@ -263,12 +265,13 @@ static li_status take_key(lii_pg *q, uint32_t number, uint64_t key, uint64_t unt
     lii_pg_add_number(&call, key);
     status = lii_pg_ask_free(q, &call, &result);
     if (status == LI_OK)
-        status = lii_pg_read_events(q, result, number, mine, event, &n);
+        status = lii_pg_read_events(q, result, &number, 1, mine, event, &n);
     if (status != LI_OK)
         lii_pg_lose_take(q, mine, status);
     pthread_mutex_lock(&q->lock);
     if (status == LI_OK)
         status = n == 1 ? lii_pg_lease_all_locked(q, event, 1, until_ms, lease) : LI_E_STATE;
+    q->locked.lanes[number].n_uses--;
     q->locked.n_ended_takes = q->locked.next_lease;
     pthread_mutex_unlock(&q->lock);
     PQclear(result);
@@ -279,10 +282,12 @@ static li_status take_key(lii_pg *q, uint32_t number, uint64_t key, uint64_t unt
 li_status lii_pg_take_id(void *self, uint32_t number, const li_id *id, uint64_t until_ms, li_lease *lease)
 {
     lii_pg *q = self;
-    uint32_t lane = lii_pg_id_of_lane(q, number);
     uint64_t key = 0;
-    li_status status = lane ? find_key(q, lane, id, &key) : LI_E_NOT_FOUND;
+    uint32_t lane;
+    li_status status = lii_pg_current_id(q, number, &lane);
 
+    if (status == LI_OK)
+        status = lane ? find_key(q, lane, id, &key) : LI_E_NOT_FOUND;
     if (status == LI_OK)
         status = take_key(q, number, key, until_ms, lease);
     if (status == LI_E_STATE && find_key(q, lane, id, &key) == LI_E_NOT_FOUND)

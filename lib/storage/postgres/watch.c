@@ -5,7 +5,10 @@
  * It polls, which finds everything. Each heartbeat includes a poll, and only an engine that runs events polls in between.
  * NOTIFY only shortens the wait for the events that another engine has sent. It is no part of the transaction that stores
  * them, because PostgreSQL commits notifying transactions one at a time. For the same reason submit() does not notify.
- * Its caller may send a NOTIFY without a payload, which asks for a poll. */
+ * Its caller may send a NOTIFY without a payload, which asks for a poll.
+ *
+ * A poll visits a limited number of lanes, and the next goes on from there. While a pass needs several polls, each of them
+ * also looks at the lanes without a tenant, and at those of the newest events. */
 #include <poll.h>
 #include <stdlib.h>
 
@@ -14,6 +17,8 @@
 enum {
     LOOK_MS = 100,   /* between two polls, plus ... */
     LOOK_SHARE = 10, /* ... so many times as long as one takes */
+    HURRY_SHARE = 3, /* the whole pause is so many times as long as a poll, if more events are likely to wait */
+    MANY_NEWS = 500, /* they are, if a poll has found so many lanes that this host took for idle */
     NOTIFY_MS = 10   /* a host notifies at most this often, so a listener polls once more after this time */
 };
 
@@ -56,21 +61,75 @@ static void wake_lane(lii_pg *q, uint64_t id, int is_beat)
         lane->is_woken = 1;
         lane->may_have_earlier = 1;
         lane->next_due = 0;
+        if (lane->tenant_at > 0) /* the takes of many lanes share a query, but their calls of next_due would not */
+            lane->is_due_known = 1;
     }
     pthread_mutex_unlock(&q->lock);
     if (is_news && !lii_pg_tell_lane(q, number))
         q->host->wake(q->host->engine, number);
 }
 
-static void wake_lanes(lii_pg *q, const PGresult *due, int is_beat)
+/* Notes that the lane in a row of a poll has due events. Returns 1 if this host took it for idle. An engine that only sends
+ * learns no tenants. */
+static int note_due_lane(lii_pg *q, uint64_t id, li_slice name, uint64_t now_ms)
 {
+    uint32_t number;
+    int is_news;
+
+    pthread_mutex_lock(&q->lock);
+    number = lii_pg_number_of_locked(q, id);
+    is_news = number == UINT32_MAX || q->locked.lanes[number].next_due > now_ms;
+    if (lii_pg_runs_events(q) || lii_pg_find_tenant(name) == 0)
+        lii_pg_know_lane_locked(q, id, name);
+    number = lii_pg_number_of_locked(q, id);
+    if (number != UINT32_MAX)
+        lii_pg_note_due_locked(q, &q->locked.lanes[number], now_ms);
+    pthread_mutex_unlock(&q->lock);
+    return is_news;
+}
+
+/* Returns how many of the lanes this host took for idle. A row without a name has the number *mark, which is otherwise 0. */
+static size_t wake_lanes(lii_pg *q, const PGresult *due, int is_beat, uint64_t *mark)
+{
+    uint64_t now_ms = lii_pg_host_ms(q);
+    size_t n_news = 0;
+
+    *mark = 0;
     for (int i = 0; i < PQntuples(due); i++) {
-        pthread_mutex_lock(&q->lock);
-        lii_pg_know_lane_locked(q, lii_pg_number(due, i, 0), lii_pg_bytes(due, i, 1));
-        pthread_mutex_unlock(&q->lock);
-        wake_lane(q, lii_pg_number(due, i, 0), is_beat);
+        uint64_t id = lii_pg_number(due, i, 0);
+
+        if (PQgetisnull(due, i, 1)) {
+            *mark = id;
+            continue;
+        }
+        n_news += (size_t)note_due_lane(q, id, lii_pg_bytes(due, i, 1), now_ms);
+        wake_lane(q, id, is_beat);
     }
-    lii_pg_note_due_lanes(q, due);
+    return n_news;
+}
+
+/* first is the result of LII_PG_DUE_FIRST, or NULL. Returns 1 if the next poll is likely to find more idle lanes due. */
+static int read_due_lanes(lii_pg *q, const PGresult *due, const PGresult *first, int is_beat)
+{
+    int began_pass = q->watching.below_lane == 0;
+    uint64_t newest = 0;
+    size_t n_news;
+
+    pthread_mutex_lock(&q->lock);
+    lii_pg_due_begin_locked(q);
+    pthread_mutex_unlock(&q->lock);
+    if (first)
+        wake_lanes(q, first, is_beat, &newest);
+    q->watching.newest[0] = q->watching.newest[1]; /* an event may be committed after one with a higher key */
+    if (newest != 0)
+        q->watching.newest[1] = newest;
+    n_news = wake_lanes(q, due, is_beat, &q->watching.below_lane);
+    if (began_pass)
+        q->watching.needs_pages = q->watching.below_lane != 0;
+    pthread_mutex_lock(&q->lock);
+    lii_pg_due_end_locked(q, q->watching.below_lane != 0);
+    pthread_mutex_unlock(&q->lock);
+    return q->watching.below_lane != 0 && n_news >= MANY_NEWS;
 }
 
 static int seems_empty(lii_pg *q, uint32_t number)
@@ -131,27 +190,55 @@ static int has_many_short_lanes(lii_pg *q)
 }
 
 /* Settings are read last and reported first, so that an event which was sent after a pause finds that pause. */
-void lii_pg_look_calls(lii_pg *q, lii_pg_call calls[LII_PG_LOOK_CALLS], lii_buf arrays[2])
+size_t lii_pg_look_calls(lii_pg *q, lii_pg_call calls[LII_PG_LOOK_CALLS], lii_buf arrays[2])
 {
+    lii_pg_call *due = &calls[1];
+    size_t n = 2;
+
     lii_pg_call_init(&calls[0], LII_PG_OPTIONS);
-    lii_pg_call_init(&calls[1], LII_PG_DUE_LANES);
-    lii_pg_add_number(&calls[1], lii_pg_to_db(q, lii_pg_host_ms(q)));
-    lii_pg_add_free(q, &calls[1], arrays);
-    lii_pg_add_number(&calls[1], (uint64_t)has_many_short_lanes(q));
-    lii_pg_call_init(&calls[2], LII_PG_NEWS);
+    lii_pg_call_init(due, LII_PG_DUE_LANES);
+    lii_pg_add_number(due, lii_pg_to_db(q, lii_pg_host_ms(q)));
+    lii_pg_add_free(q, due, arrays);
+    if (q->watching.needs_pages) {
+        calls[n] = *due;
+        calls[n].sql = LII_PG_DUE_FIRST;
+        lii_pg_add_number(&calls[n++], q->watching.newest[0]);
+    }
+    lii_pg_add_number(due, (uint64_t)has_many_short_lanes(q));
+    lii_pg_add_number(due, q->watching.below_lane ? q->watching.below_lane : UINT32_MAX);
+    lii_pg_call_init(&calls[n++], LII_PG_LOOK);
+    return n;
 }
 
-/* due or news is NULL if a heartbeat has left that question out. */
-void lii_pg_read_look(lii_pg *q, const PGresult *due, const PGresult *news, uint64_t asked_ms, int is_beat)
+const PGresult *lii_pg_result_of(const lii_pg_call *calls, PGresult *const *results, size_t n, int sql)
 {
+    for (size_t i = 0; i < n; i++)
+        if (calls[i].sql == sql)
+            return results[i];
+    return NULL;
+}
+
+/* A heartbeat may have left out any of the questions. */
+int lii_pg_read_look(lii_pg *q, const lii_pg_call *calls, PGresult *const *results, size_t n, uint64_t asked_ms,
+                     int is_beat)
+{
+    enum { AT_NOW, AT_REVISION, AT_STAMP, AT_ORDER_CHANGES = 4 };
+    const PGresult *due = lii_pg_result_of(calls, results, n, LII_PG_DUE_LANES);
+    const PGresult *news = lii_pg_result_of(calls, results, n, LII_PG_LOOK);
+    int expects_more = 0;
+
     if (q->watching.look_ms == UINT64_MAX)
         q->watching.look_ms = lii_pg_clock_ms() + LOOK_MS;
     if (news) {
-        lii_pg_compare_clocks(q, asked_ms, lii_pg_number(news, 0, 0));
-        report_settings(q, lii_pg_number(news, 0, 1), lii_pg_number(news, 0, 2));
+        lii_pg_compare_clocks(q, asked_ms, lii_pg_number(news, 0, AT_NOW));
+        report_settings(q, lii_pg_number(news, 0, AT_REVISION), lii_pg_number(news, 0, AT_STAMP));
+        lii_pg_note_first_use(q, news);
     }
     if (due)
-        wake_lanes(q, due, is_beat);
+        expects_more = read_due_lanes(q, due, lii_pg_result_of(calls, results, n, LII_PG_DUE_FIRST), is_beat);
+    if (news && lii_pg_number(news, 0, AT_ORDER_CHANGES) != 0 && lii_pg_release_any(q, &q->keep))
+        expects_more = 1;
+    return expects_more;
 }
 
 /* A poll between two heartbeats. */
@@ -162,19 +249,19 @@ static void poll_database(lii_pg *q)
     PGresult *results[LII_PG_LOOK_CALLS];
     lii_pg_call calls[LII_PG_LOOK_CALLS];
     lii_buf arrays[2];
-    li_status status;
-    uint64_t ended_ms;
+    size_t n = lii_pg_look_calls(q, calls, arrays);
+    li_status status = lii_pg_ask(q, &q->keep, calls, n, results, NULL);
+    uint64_t ended_ms = lii_pg_clock_ms();
 
-    lii_pg_look_calls(q, calls, arrays);
-    status = lii_pg_ask(q, &q->keep, calls, LII_PG_LOOK_CALLS, results, NULL);
-    ended_ms = lii_pg_clock_ms();
     q->watching.looked_ms = ended_ms;
+    q->watching.took_ms = ended_ms - began_ms;
     q->watching.look_ms = UINT64_MAX; /* after an error, the next heartbeat tries again */
     if (status == LI_OK) {
-        q->watching.look_ms = ended_ms + LOOK_MS + LOOK_SHARE * (ended_ms - began_ms);
-        lii_pg_read_look(q, results[1], results[2], asked_ms, 0);
+        q->watching.look_ms = ended_ms + LOOK_MS + LOOK_SHARE * q->watching.took_ms;
+        if (lii_pg_read_look(q, calls, results, n, asked_ms, 0))
+            q->watching.look_ms = lii_pg_clock_ms() + HURRY_SHARE * q->watching.took_ms;
     }
-    lii_pg_clear(results, LII_PG_LOOK_CALLS);
+    lii_pg_clear(results, n);
     lii_pg_end_free(arrays);
 }
 
@@ -191,7 +278,7 @@ void lii_pg_notify(lii_pg *q, uint32_t number)
     lii_pg_call_init(&calls[0], LII_PG_QUICKLY);
     lii_pg_call_init(&calls[1], LII_PG_NOTIFY);
     lii_pg_add_number(&calls[1], q->owner);
-    lii_pg_add_number(&calls[1], lii_pg_lane_id(q, number));
+    lii_pg_add_number(&calls[1], lii_pg_id_of_lane(q, number));
     lii_pg_send(q, &q->commit, calls, 2);
 }
 
@@ -210,8 +297,13 @@ static void listen_if_useful(lii_pg *q)
     q->watching.n_listened = q->keep.n_opened;
 }
 
+/* Polls that take long keep a pause, however many notifications come. */
 static void poll_by(lii_pg *q, uint64_t ms)
 {
+    uint64_t earliest_ms = q->watching.looked_ms + HURRY_SHARE * q->watching.took_ms;
+
+    if (ms < earliest_ms)
+        ms = earliest_ms;
     if (ms < q->watching.look_ms)
         q->watching.look_ms = ms;
 }

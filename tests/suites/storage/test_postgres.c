@@ -100,8 +100,8 @@ START_TEST(test_rel_4_postgres_queue_keeps_the_contract)
     c.n_seeds = 1;
     li_contract_queue(&c, &env);
     ck_assert_str_eq(v.failed, "");
-    ck_assert_str_eq(v.not_claimed, " at-once one-owner reconnect");
-    ck_assert_uint_eq(c.n_passed, 34);
+    ck_assert_str_eq(v.not_claimed, " at-once parked one-owner reconnect");
+    ck_assert_uint_eq(c.n_passed, 37);
     ck_assert_uint_eq(c.n_refused, 0);
 }
 END_TEST
@@ -231,14 +231,14 @@ START_TEST(test_rel_15_hosts_that_share_a_queue_keep_the_contract)
     li_contract_init(&c, NULL, note_verdict, &v);
     li_contract_queue_shared(&c, &env);
     ck_assert_str_eq(v.failed, "");
-    ck_assert_uint_eq(c.n_passed, 5);
+    ck_assert_uint_eq(c.n_passed, 6);
 }
 END_TEST
 
 START_TEST(test_rel_15_a_shared_queue_that_breaks_a_rule_is_found)
 {
-    static const char *const rules[] = { "lanes-of-others", "lease-of-the-gone", "late-writes", "known-key",
-                                         "unique-key-of-others" };
+    static const char *const rules[] = { "lanes-of-others", "lease-of-the-gone",    "late-writes",
+                                         "known-key",       "unique-key-of-others", "order-key-of-others" };
     pair p = { 0, rules[_i] };
     li_contract_shared_env env = { { .open = open_first, .close = end_host, .user = &p },
                                    join_first,
@@ -617,7 +617,7 @@ Suite *suite_postgres(void)
     tcase_add_loop_test(tcase, test_postgres_queue_keeps_the_rules_for_jobs, 0, 2);
     tcase_add_test(tcase, test_rel_20_postgres_store_keeps_the_contract);
     tcase_add_test(tcase, test_rel_15_hosts_that_share_a_queue_keep_the_contract);
-    tcase_add_loop_test(tcase, test_rel_15_a_shared_queue_that_breaks_a_rule_is_found, 0, 5);
+    tcase_add_loop_test(tcase, test_rel_15_a_shared_queue_that_breaks_a_rule_is_found, 0, 6);
     tcase_add_test(tcase, test_rel_55_hosts_whose_clocks_are_an_hour_apart_run_each_others_events);
     tcase_add_loop_test(tcase, test_events_are_found_by_their_key_after_the_empty_table_was_vacuumed, 0, 2);
     tcase_add_test(tcase, test_rel_18_names_and_keys_of_any_bytes_are_kept);

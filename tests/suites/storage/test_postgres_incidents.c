@@ -40,7 +40,7 @@ static PGconn *block_polls(int way)
     send_after(&one, HOUR_MS);
     PQclear(PQexec(blocker, "SELECT pg_advisory_lock(7)"));
     run_sql("CREATE FUNCTION lambdainvoke.delay() RETURNS boolean LANGUAGE plpgsql SET lock_timeout = 0 AS $$ BEGIN "
-            "IF current_query() LIKE '%WITH RECURSIVE few%' THEN PERFORM pg_advisory_xact_lock(7); END IF; "
+            "IF current_query() LIKE '%WITH RECURSIVE used (id, n)%' THEN PERFORM pg_advisory_xact_lock(7); END IF; "
             "RETURN true; END $$; CREATE POLICY delay ON lambdainvoke.event USING (lambdainvoke.delay()); "
             "ALTER TABLE lambdainvoke.event ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY");
     WAIT_UNTIL(ask_number("SELECT count(*) " SESSIONS " AND wait_event = 'advisory'") > 0);
@@ -265,7 +265,7 @@ START_TEST(test_triggers_outlive_the_login_that_has_created_them)
     if (_i == BY_SCRIPT)
         OK(li_postgres_schema(NULL, 0, run_as_worker, NULL, &why));
     run_sql("SELECT lambdainvoke.submit('task', '{}', '0', 'key')");
-    ck_assert_int_eq(ask_number(DEFINERS "proowner = 'worker'::regrole AND oid IN (SELECT tgfoid FROM pg_trigger)"), 3);
+    ck_assert_int_eq(ask_number(DEFINERS "proowner = 'worker'::regrole AND oid IN (SELECT tgfoid FROM pg_trigger)"), 5);
     ck_assert_int_eq(ask_number(DEFINERS "has_function_privilege('public', oid, 'EXECUTE')"), 0);
     ck_assert(!has_logged(&sender, "another role"));
 }
