@@ -101,7 +101,9 @@ struct li_trigger {
     void *state;                 /* of kind->code */
     /* Sends an event to the dead-letter queue in place of kind->code->dead_letter. prepare may set it. */
     void (*redrive)(li_trigger *t, const lii_occurrence *o, li_slice event);
-    li_slice function;           /* as given */
+    li_slice target;             /* FUNCTION or FUNCTION@TENANT, as given */
+    li_slice function;           /* as given, without the tenant */
+    li_slice tenant;             /* the end of target, or {NULL, 0} */
     li_slice options;            /* as given */
     li_slice unique_key;         /* of a schedule's events; an allocation of its own, or {NULL, 0} */
     lii_value *values;           /* by the place of the field in kind->fields */

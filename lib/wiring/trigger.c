@@ -6,21 +6,42 @@
 #include "trigger/change/declare.h"
 #include "wiring/wiring.h"
 
+/* Copies FUNCTION or FUNCTION@TENANT without the tenant. Returns NULL for NULL. */
+static const char *copy_without_tenant(const char *function, char name[LII_RESOURCE_NAME_SIZE])
+{
+    if (!function)
+        return NULL;
+    snprintf(name, LII_RESOURCE_NAME_SIZE, "%.*s", (int)strcspn(function, "@"), function);
+    return name;
+}
+
+/* A tenant's trigger is wiring of its function. */
+static li_status note_trigger_call(li_engine *engine, const char *function, li_status status)
+{
+    char name[LII_RESOURCE_NAME_SIZE];
+
+    return lii_function_note_wiring(engine, copy_without_tenant(function, name), status);
+}
+
 static li_status put_trigger(li_engine *engine, const char *function, const char *kind, const char *options,
                              li_error *err)
 {
+    const char *tenant_suffix = function ? function + strcspn(function, "@") : "";
     li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
-    li_resource target = LI_RESOURCE_INIT;
-    li_status status = li_resource_find(engine, LI_RESOURCE_FUNCTION, function, &target, err);
+    li_resource found = LI_RESOURCE_INIT;
+    char name[LII_RESOURCE_NAME_SIZE];
+    char target[LI_QUEUE_LANE_MAX + 1];
+    li_status status = li_resource_find(engine, LI_RESOURCE_FUNCTION, copy_without_tenant(function, name), &found, err);
 
+    snprintf(target, sizeof target, "%s%s", found.name, tenant_suffix); /* if that cuts it, it is too long anyway */
     spec.kind = li_z(kind);
-    spec.function = li_z(target.name);
+    spec.function = li_z(target);
     spec.options = li_z(options);
     if (status == LI_OK)
         status = li_services_add(engine, err);
     if (status == LI_OK)
         status = lii_trigger_declare(engine, &spec, err);
-    return lii_function_note_wiring(engine, function, status);
+    return note_trigger_call(engine, function, status);
 }
 
 /* Frees the options. */
@@ -31,7 +52,7 @@ static li_status put_written(li_engine *engine, const char *function, const char
     if (lii_buf_add_byte(options, '\0') == LI_OK)
         status = put_trigger(engine, function, kind, options->data, err);
     else
-        status = lii_function_note_wiring(engine, function, lii_no_memory(err, "a trigger"));
+        status = note_trigger_call(engine, function, lii_no_memory(err, "a trigger"));
     lii_buf_fini(options);
     return status;
 }
@@ -64,7 +85,7 @@ li_status li_function_on(li_engine *engine, const char *function, const char *ki
     lii_buf completed;
 
     if (!engine || !kind || !options)
-        return lii_function_note_wiring(engine, function, lii_is_null(err, "engine, kind or options"));
+        return note_trigger_call(engine, function, lii_is_null(err, "engine, kind or options"));
     object = lii_json_parse(options, strlen(options));
     bucket = lii_json_get(object, "bucket", LI_Z);
     if (strcmp(kind, "s3") != 0 || bucket.type != LII_JSON_STRING)
@@ -81,7 +102,7 @@ static li_status put_with_text(li_engine *engine, const char *function, const ch
     lii_buf options;
 
     if (!engine || !value)
-        return lii_function_note_wiring(engine, function, lii_is_null(err, "an argument"));
+        return note_trigger_call(engine, function, lii_is_null(err, "an argument"));
     lii_buf_init(&options, lii_engine_allocator(engine));
     lii_buf_addf(&options, "{%s\"", members);
     lii_json_escape(&options, value, strlen(value));
@@ -102,7 +123,7 @@ li_status li_function_on_topic(li_engine *engine, const char *function, const ch
     li_status status = li_resource_find(engine, LI_RESOURCE_TOPIC, topic, &found, err);
 
     if (status != LI_OK)
-        return lii_function_note_wiring(engine, function, status);
+        return note_trigger_call(engine, function, status);
     return put_with_text(engine, function, "sns", "\"topic\":", found.arn, err);
 }
 

@@ -5,6 +5,7 @@
  * any other. reconcile.c ends the rest. */
 #include "trigger/change/declare.h"
 
+#include "base/format/names.h"
 #include "base/log.h"
 #include "trigger/change/swap.h"
 #include "trigger/schedule/schedule.h"
@@ -23,8 +24,8 @@ typedef struct trigger_call {
     lii_triggers *registry;
     const lii_trigger_kind *kind;
     li_trigger_spec spec;
-    char function[LII_FUNCTION_MAX + 1];
-    lii_origin origin; /* of a new trigger: OTHER, PENDING or NUMBERED */
+    char function[LII_FUNCTION_MAX + 1]; /* without its tenant */
+    lii_origin origin;                   /* of a new trigger: OTHER, PENDING or NUMBERED */
     uint32_t checksum;
     call_entry *group; /* this and the next are NULL for a put */
     call_entry *entry;
@@ -400,9 +401,11 @@ static li_status make_call(li_engine *engine, const li_trigger_spec *spec, trigg
 {
     lii_buf unused; /* it is for LI_TRIGGER_BY_FORM */
     li_status status = lii_trigger_spec_read_new(engine, spec, LI_TRIGGER_DECLARED, &c->spec, &c->kind, &unused, err);
+    li_slice function = c->spec.function;
 
-    if (c->spec.function.len > 0 && c->spec.function.len < sizeof c->function)
-        memcpy(c->function, c->spec.function.ptr, c->spec.function.len);
+    lii_name_cut_tenant(&function);
+    if (function.len > 0 && function.len < sizeof c->function)
+        memcpy(c->function, function.ptr, function.len);
     if (status != LI_OK)
         return status;
     lii_buf_fini(&unused);

@@ -11,7 +11,7 @@ static int is_same_trigger(const li_trigger *a, const li_trigger *b)
         return 0;
     if (!lii_slice_equal(a->unique_key, b->unique_key))
         return 0;
-    return lii_slice_equal(a->function, b->function) && lii_slice_equal(a->options, b->options);
+    return lii_slice_equal(a->target, b->target) && lii_slice_equal(a->options, b->options);
 }
 
 /* Whether t stays although the store has lost its row. */

@@ -37,7 +37,7 @@ static void fill_info(const li_trigger *t, int32_t is_enabled, li_trigger_info *
     info->size = sizeof *info;
     memcpy(info->id, t->id, sizeof info->id);
     snprintf(info->kind, sizeof info->kind, "%s", t->kind->name);
-    memcpy(info->function, t->function.ptr, t->function.len);
+    memcpy(info->function, t->target.ptr, t->target.len);
     snprintf(info->source_arn, sizeof info->source_arn, "%.*s", (int)sizeof info->source_arn - 1, t->source_arn);
     info->options = t->options.ptr;
     info->options_len = t->options.len;

@@ -1,4 +1,5 @@
 /* spec.c - reads and validates the li_trigger_spec that a caller gives to trigger.c. */
+#include "base/format/names.h"
 #include "base/options.h"
 #include "trigger/change/change.h"
 #include "trigger/form/by_form.h"
@@ -6,15 +7,32 @@
 
 enum { ID_MAX = 100 };
 
-static li_status check_function(li_engine *engine, li_slice function, li_error *err)
+static li_status check_trigger_tenant(li_engine *engine, li_slice target, li_slice tenant, li_error *err)
 {
+    if (!tenant.ptr)
+        return LI_OK;
+    if (!lii_engine_keeps_work(engine))
+        return lii_fail(err, LI_E_VALIDATION, LI_DETAIL_FUNCTION_NAME, target.ptr, target.len,
+                        "a trigger's function can be NAME@TENANT only in a job queue; use li_jobs_open, or a name without @");
+    return lii_tenant_check_text(tenant, err);
+}
+
+/* The target is FUNCTION or FUNCTION@TENANT. */
+static li_status check_function(li_engine *engine, li_slice target, li_error *err)
+{
+    li_slice function = target;
+    li_slice tenant = lii_name_cut_tenant(&function);
     li_function_info info;
+    li_status status;
 
     memset(&info, 0, sizeof info);
     info.size = sizeof info;
-    if (function.len == 0 || function.len > LII_FUNCTION_MAX)
-        return lii_fail(err, LI_E_INVALID, LI_DETAIL_FUNCTION_NAME, function.ptr, function.len,
-                        "a trigger requires a function name of 1 to %d bytes", LII_FUNCTION_MAX);
+    if (function.len == 0 || target.len > LII_FUNCTION_MAX)
+        return lii_fail(err, LI_E_INVALID, LI_DETAIL_FUNCTION_NAME, target.ptr, target.len,
+                        "a trigger requires a function name of 1 to %d bytes%s", LII_FUNCTION_MAX, tenant.ptr ? ", with its @TENANT" : "");
+    status = check_trigger_tenant(engine, target, tenant, err);
+    if (status != LI_OK)
+        return status;
     return lii_function_describe(engine, function.ptr, function.len, NULL, 0, &info, err);
 }
 

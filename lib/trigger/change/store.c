@@ -11,7 +11,7 @@ static const char *const origin_names[] = { [LII_ORIGIN_OTHER] = "other", [LII_O
                                             [LII_ORIGIN_DECLARED] = "declared", [LII_ORIGIN_NUMBERED] = "numbered",
                                             [LII_ORIGIN_INFERRED] = "numbered" };
 
-enum { KEY_DIGITS_MAX = (LI_IDEMPOTENCY_KEY_MAX + 2) / 3 * 4 };
+enum { KIND_SIZE = 40, KEY_DIGITS_MAX = (LI_IDEMPOTENCY_KEY_MAX + 2) / 3 * 4 };
 
 /* A damaged key counts as none, so that the schedule still runs. */
 static li_slice read_unique_key(lii_json_value row, char bytes[KEY_DIGITS_MAX])
@@ -24,14 +24,42 @@ static li_slice read_unique_key(lii_json_value row, char bytes[KEY_DIGITS_MAX])
     return len > 0 && len <= LI_IDEMPOTENCY_KEY_MAX ? lii_piece(bytes, len) : lii_piece(NULL, 0);
 }
 
+/* Release 0.9 would ignore the member "tenant", and send the jobs without one. So such a row has the kind KIND@, which that
+ * release leaves unread. It still ends the row if it is a declaration that its program lacks. */
+static void write_kind_and_target(lii_json_writer *w, const li_trigger *t)
+{
+    char kind[KIND_SIZE];
+
+    snprintf(kind, sizeof kind, "%s%s", t->kind->name, t->tenant.ptr ? "@" : "");
+    lii_json_member_string(w, "kind", kind, LI_Z);
+    lii_json_member_string(w, "function", t->function.ptr, t->function.len);
+    if (t->tenant.ptr)
+        lii_json_member_string(w, "tenant", t->tenant.ptr, t->tenant.len);
+}
+
+/* Writes FUNCTION or FUNCTION@TENANT. Returns its length, which is above LII_FUNCTION_MAX if the row is damaged. */
+static size_t read_target(lii_json_value row, char target[LII_FUNCTION_MAX])
+{
+    lii_json_value tenant = lii_json_get(row, "tenant", LI_Z);
+    size_t len = lii_json_text(lii_json_get(row, "function", LI_Z), target, LII_FUNCTION_MAX);
+    size_t tenant_len;
+
+    if (tenant.type == LII_JSON_NONE)
+        return len;
+    if (len >= LII_FUNCTION_MAX)
+        return SIZE_MAX;
+    target[len++] = '@';
+    tenant_len = lii_json_text(tenant, target + len, LII_FUNCTION_MAX - len);
+    return tenant_len > LII_FUNCTION_MAX ? SIZE_MAX : len + tenant_len;
+}
+
 void lii_trigger_write_row(const li_trigger *t, int is_enabled, lii_origin origin, lii_buf *row)
 {
     lii_json_writer w;
 
     lii_json_begin(&w, row);
     lii_json_open(&w, '{');
-    lii_json_member_string(&w, "kind", t->kind->name, LI_Z);
-    lii_json_member_string(&w, "function", t->function.ptr, t->function.len);
+    write_kind_and_target(&w, t);
     lii_json_member_bool(&w, "enabled", is_enabled);
     lii_json_member_u64(&w, "sequence", t->sequence);
     lii_json_member_u64(&w, "created_ms", t->created_ms);
@@ -168,16 +196,18 @@ static lii_origin read_origin(const li_trigger *t, lii_json_value row)
 
 static li_status read_row(li_engine *engine, li_slice key, lii_json_value row, li_trigger **out)
 {
-    lii_json_value function = lii_json_get(row, "function", LI_Z), options = lii_json_get(row, "options", LI_Z);
+    lii_json_value options = lii_json_get(row, "options", LI_Z);
     lii_json_value kind = lii_json_get(row, "kind", LI_Z);
     const lii_trigger_kind *k = NULL;
     li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
-    char name[300], kind_name[40], unique_key[KEY_DIGITS_MAX];
-    size_t len = lii_json_text(function, name, sizeof name), kind_len = lii_json_text(kind, kind_name, sizeof kind_name);
+    char name[LII_FUNCTION_MAX], kind_name[KIND_SIZE], unique_key[KEY_DIGITS_MAX];
+    size_t len = read_target(row, name), kind_len = lii_json_text(kind, kind_name, sizeof kind_name);
     int64_t sequence = 0, created = 0;
     li_status status = LI_E_INVALID;
     li_trigger *t;
 
+    if (kind_len > 0 && kind_len <= sizeof kind_name && kind_name[kind_len - 1] == '@')
+        kind_len--;
     if (len > sizeof name || kind_len > sizeof kind_name || key.len > 100 || options.type != LII_JSON_OBJECT ||
         lii_json_i64(lii_json_get(row, "sequence", LI_Z), &sequence) != 0 ||
         lii_json_i64(lii_json_get(row, "created_ms", LI_Z), &created) != 0 ||

@@ -152,7 +152,7 @@ int lii_trigger_is_as(const li_trigger *t, const lii_trigger_kind *kind, const l
 {
     if (t->kind != kind || t->is_enabled != !s->is_disabled || !lii_slice_equal(t->unique_key, s->unique_key))
         return 0;
-    return lii_slice_equal(t->function, s->function) && lii_slice_equal(t->options, s->options);
+    return lii_slice_equal(t->target, s->function) && lii_slice_equal(t->options, s->options);
 }
 
 /* Returns a trigger with a reference for the caller. */
@@ -183,6 +183,7 @@ static li_status add_trigger(li_engine *engine, const lii_trigger_kind *kind, co
     int is_at_start;
 
     snprintf(function, sizeof function, "%.*s", (int)s->function.len, s->function.len > 0 ? s->function.ptr : "");
+    function[strcspn(function, "@")] = '\0';
     is_at_start = !s->id.ptr && (lii_engine_closings(engine) == 0 || lii_function_is_open(engine, function));
     if (status == LI_OK && is_at_start)
         status = lii_settings_hold(engine, err);
@@ -241,7 +242,7 @@ li_status li_trigger_update(li_engine *engine, const li_trigger_spec *spec, li_e
         status = lii_trigger_check_named(engine, old->kind, s.function, err);
     if (status == LI_OK) {
         s.id = lii_slice(old->id, LI_Z);
-        s.function = s.function.ptr ? s.function : old->function;
+        s.function = s.function.ptr ? s.function : old->target;
         s.options = s.options.ptr ? s.options : old->options;
         s.unique_key = s.unique_key.ptr ? s.unique_key : old->unique_key;
         s.is_disabled = !old->is_enabled;    /* nobody else changes it now */

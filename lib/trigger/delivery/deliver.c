@@ -695,8 +695,7 @@ static void start(lii_trigger_delivery *d)
     lii_buf_init(&tenant, lii_triggers_bare(t->engine)->allocator);
     if (d->occasion && t->kind->code && t->kind->code->tenant)
         t->kind->code->tenant(t, &d->occasion->occurrence, &tenant);
-    if (tenant.len > 0)
-        options.tenant = lii_piece(tenant.data, tenant.len);
+    options.tenant = tenant.len > 0 ? lii_piece(tenant.data, tenant.len) : t->tenant;
     if (status == LI_OK && needs_early_id(t))
         announce_cause(t, &options);
     if (t->unique_key.ptr)

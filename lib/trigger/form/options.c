@@ -201,13 +201,27 @@ static void set_source(li_trigger *t, lii_buf *text)
     snprintf(t->source_arn, sizeof t->source_arn, "%.*s", (int)text->len, text->len ? text->data : "");
 }
 
-/* The trigger, its values and its copies of function and options, and room for their texts: one block. */
-static li_trigger *trigger_new(li_engine *engine, const lii_field *fields, li_slice function, li_slice options, li_slice id)
+/* The block is zeroed, so the copy ends in NUL. */
+static li_slice copy_into_trigger(char **at, li_slice text)
+{
+    li_slice copy = lii_piece(*at, text.len);
+
+    if (text.len > 0)
+        memcpy(*at, text.ptr, text.len);
+    *at += text.len + 1;
+    return copy;
+}
+
+/* The trigger, its values and its copies of the target and the options, and space for their texts: one block. */
+static li_trigger *trigger_new(li_engine *engine, const lii_field *fields, li_slice target, li_slice options, li_slice id)
 {
     size_t n_values = lii_fields_count(fields);
-    size_t texts = function.len + 2 * options.len + lii_fields_room(fields) + 2, values = (sizeof(li_trigger) + texts + 15) / 16 * 16;
+    size_t texts = 2 * target.len + 2 * options.len + lii_fields_room(fields) + 3;
+    size_t values = (sizeof(li_trigger) + texts + 15) / 16 * 16;
     li_trigger *t = lii_zalloc(lii_engine_allocator(engine), values + n_values * sizeof(lii_value));
+    li_slice function;
     li_id made;
+    char *at;
 
     if (!t)
         return NULL;
@@ -215,12 +229,12 @@ static li_trigger *trigger_new(li_engine *engine, const lii_field *fields, li_sl
     t->engine = engine;
     t->values = (lii_value *)(void *)((char *)t + values);
     t->n_values = (uint32_t)n_values;
-    if (function.len > 0)
-        memcpy(t->texts, function.ptr, function.len);
-    t->function = lii_piece(t->texts, function.len);
-    if (options.len > 0)
-        memcpy(t->texts + function.len + 1, options.ptr, options.len);
-    t->options = lii_piece(t->texts + function.len + 1, options.len);
+    at = t->texts;
+    t->target = copy_into_trigger(&at, target);
+    function = t->target;
+    t->tenant = lii_name_cut_tenant(&function);
+    t->function = copy_into_trigger(&at, function);
+    t->options = copy_into_trigger(&at, options);
     t->created_ms = t->stored_ms = li_engine_now_ms(engine);
     if (id.ptr) {
         memcpy(t->id, id.ptr, id.len);
@@ -229,6 +243,16 @@ static li_trigger *trigger_new(li_engine *engine, const lii_field *fields, li_sl
         li_id_format(&made, t->id);
     }
     return t;
+}
+
+/* A kind with the hook `tenant` reads the tenant from each source event. */
+static li_status check_takes_tenant(const li_trigger *t, li_error *err)
+{
+    if (t->type == LI_EVENT && !(t->kind->code && t->kind->code->tenant))
+        return LI_OK;
+    return lii_fail(err, LI_E_INVALID, LI_DETAIL_TENANT, t->target.ptr, t->target.len,
+                    "this %s trigger waits for its function's response, so it sends no jobs and cannot have a tenant; use the plain name %.*s",
+                    t->kind->name, LII_TEXT(t->function));
 }
 
 li_status lii_trigger_make(li_engine *engine, const lii_trigger_kind *kind, li_slice function, li_slice options,
@@ -245,7 +269,7 @@ li_status lii_trigger_make(li_engine *engine, const lii_trigger_kind *kind, li_s
     t->kind = kind;
     t->type = kind->type;
     set_function_arn(t);
-    arena.at = t->texts + function.len + options.len + 2;
+    arena.at = t->texts + t->target.len + t->function.len + t->options.len + 3;
     status = lii_form_read(kind->fields, t->options.ptr, t->options.len, &arena, t->values, err);
     if (status == LI_OK && !(r && lii_triggers_restore(r)))
         status = lii_form_fits(kind->fields, t->values, kind->options_example, err);
@@ -253,6 +277,8 @@ li_status lii_trigger_make(li_engine *engine, const lii_trigger_kind *kind, li_s
         t->type = lii_slice_is(lii_option_text(t, "invocationType"), "RequestResponse") ? LI_REQUEST_RESPONSE : LI_EVENT;
     if (status == LI_OK && kind->code && kind->code->prepare)
         status = kind->code->prepare(t, err);
+    if (status == LI_OK && t->tenant.ptr)
+        status = check_takes_tenant(t, err);
     t->is_direct = status == LI_OK && kind->code && kind->code->is_direct && kind->code->is_direct(t);
     lii_buf_init(&text, lii_engine_allocator(engine));
     text.limit = ARN_MAX;

@@ -46,6 +46,8 @@ int lii_trigger_is_outdated(const li_trigger *t)
 
 int lii_schedule_runs_here(const li_trigger *t)
 {
+    if (t->tenant.ptr && !lii_engine_keeps_work(t->engine))
+        return 0;
     if (!lii_trigger_is_declaration(t) || !lii_firing_of(t))
         return 1;
     return lii_program_runs(t->engine, t->function.ptr, lii_trigger_name_of(t->id, t->origin, t->declared));

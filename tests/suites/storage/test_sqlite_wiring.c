@@ -5,6 +5,7 @@
 
 #include "support/wiring_rig.h"
 
+#include "base/private.h"
 #include "support/place.h"
 #include "support/scarce.h"
 
@@ -952,6 +953,95 @@ START_TEST(test_no_failed_allocation_loses_wiring_or_its_state)
 }
 END_TEST
 
+static void take_due_count(void *n, const li_job_counts *counts)
+{
+    *(uint64_t *)n = counts->due;
+}
+
+static uint64_t count_due(const char *name)
+{
+    uint64_t n = 0;
+
+    MUST(li_jobs_count(APP, name, take_due_count, &n, &rig.err));
+    return n;
+}
+
+static void take_trigger_target(void *target, const li_trigger_info *info)
+{
+    strcpy(target, info->function);
+}
+
+START_TEST(test_a_tenants_schedule_is_stored_and_ends_as_wiring_of_its_function)
+{
+    for (int start = 0; start < 2; start++) {
+        restart();
+        MUST(li_function_on_schedule(APP, "job@a: b@c", "rate(1 hour)", &rig.err));
+        put_schedule("job@acme", "named", "rate(1 hour)");
+        ck_assert(start == 0 || watched.n_writes == 0);
+        MUST(li_function_pause(APP, "job", LI_Z, &rig.err));
+        run_what_is_due();
+        step_clock(HOUR_MS);
+        run_what_is_due();
+    }
+    ck_assert_uint_eq(count_due("job@a: b@c"), 2);
+    ck_assert_uint_eq(count_due("job@acme"), 2);
+    ck_assert_uint_eq(count_due("job"), 4);
+
+    restart();
+    put_schedule("job@other", "named", "rate(1 hour)");
+    run_what_is_due();
+    ck_assert_str_eq(trigger_ids(), "named ");
+    step_clock(HOUR_MS);
+    run_what_is_due();
+    ck_assert_uint_eq(count_due("job@other"), 1);
+    ck_assert_uint_eq(count_due("job"), 5);
+}
+END_TEST
+
+START_TEST(test_an_update_keeps_a_triggers_tenant_and_only_a_job_queue_runs_it)
+{
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+    li_trigger_info info;
+
+    restart();
+    run_what_is_due();
+    put_schedule("job@acme", "kept", "rate(1 day)");
+    spec.id = li_z("kept");
+    spec.options = li_z("{\"expression\":\"rate(1 hour)\"}");
+    MUST(li_trigger_update(APP, &spec, &rig.err));
+    watched.is_lambda = 1;
+    restart();
+    li_private_engine_imitate_lambda(APP); /* as the server does */
+    ck_assert_uint_eq(li_trigger_each(APP, "job", LI_Z, take_trigger_target, info.function), 1);
+    ck_assert_str_eq(info.function, "job@acme");
+    run_what_is_due();
+    step_clock(HOUR_MS);
+    run_what_is_due();
+    ck_assert_int_eq(rig.n_runs, 0);
+    check_lacks(watched.log, "lost");
+    ck_assert_int_eq(li_function_on_schedule(APP, "job@acme", "rate(1 day)", &rig.err), LI_E_VALIDATION);
+    check_contains(rig.err.text, "only in a job queue");
+}
+END_TEST
+
+START_TEST(test_a_refused_tenant_says_why_and_ends_no_trigger)
+{
+    char too_long[300];
+    const char *const cases[][2] = { { "job@", "1 to 256" },
+                                     { "job@*", "only letters" },
+                                     { too_long, "with its @TENANT" } };
+
+    snprintf(too_long, sizeof too_long, "job@%0253d", 0);
+    restart();
+    schedule("rate(1 hour)");
+    restart();
+    ck_assert_int_ne(li_function_on_schedule(APP, cases[_i][0], "rate(1 hour)", &rig.err), LI_OK);
+    check_contains(rig.err.text, cases[_i][1]);
+    run_what_is_due();
+    ck_assert_str_eq(trigger_ids(), "job-schedule-1 ");
+}
+END_TEST
+
 Suite *suite_sqlite_wiring(void)
 {
     Suite *suite = suite_create("sqlite_wiring");
@@ -999,6 +1089,9 @@ Suite *suite_sqlite_wiring(void)
     tcase_add_test(tcase, test_an_add_does_not_take_a_trigger_with_a_chosen_id);
     tcase_add_test(tcase, test_an_old_process_that_never_runs_leaves_an_edited_schedule_declared);
     tcase_add_test(tcase, test_no_failed_allocation_loses_wiring_or_its_state);
+    tcase_add_test(tcase, test_a_tenants_schedule_is_stored_and_ends_as_wiring_of_its_function);
+    tcase_add_test(tcase, test_an_update_keeps_a_triggers_tenant_and_only_a_job_queue_runs_it);
+    tcase_add_loop_test(tcase, test_a_refused_tenant_says_why_and_ends_no_trigger, 0, 3);
     suite_add_tcase(suite, tcase);
     return suite;
 }
