@@ -319,7 +319,8 @@ class engine
 
     /* Limits how many of a function's events run at once, in all processes together. The limit is stored, and stays
      * until you pass lambdainvoke::unlimited. If it is set before prune, start and run, it is a declaration, which
-     * ends when the program no longer sets it. */
+     * ends when the program no longer sets it. In a job queue, NAME@* limits each tenant, and NAME@TENANT makes an
+     * exception for one. */
     void limit(std::string_view name, int64_t at_once)
     {
         if (at_once < 1)
@@ -337,14 +338,16 @@ class engine
     }
 
     /* Starts at most so many of a function's jobs in any period, or any number after lambdainvoke::unlimited. It is stored
-     * like a limit, and holds for all processes. A consumer's rate belongs to its process. */
+     * like a limit, and holds for all processes. It takes NAME@* and NAME@TENANT too. A consumer's rate belongs to its
+     * process. */
     void rate_limit(const std::string &name, int64_t starts, std::chrono::milliseconds period)
     {
         internal::checked(li_jobs_set_rate_limit, get(), physical(name).c_str(), starts,
                           internal::milliseconds(period));
     }
 
-    /* A paused function accepts events, but no process starts them. The pause is stored, except a consumer's. */
+    /* A paused function accepts events, but no process starts them. The pause is stored, except a consumer's.
+     * NAME@TENANT pauses one tenant. */
     void pause(std::string_view name)
     {
         const std::string target = physical(name);
@@ -359,9 +362,12 @@ class engine
     /* Creates or changes a recurring job, such as "rate(5 minutes)" or "cron(0 3 * * ? *)". The schedule is stored until
      * unschedule removes it. A call before prune, start and run is a declaration: repeat it at each start, or the
      * schedule ends. The handler gets the options' payload; for AWS's scheduled event, use
-     * function_handle::on_schedule. */
+     * function_handle::on_schedule. The runs of NAME@TENANT are that tenant's jobs, and its schedule needs an ID. */
     void schedule(std::string_view name, std::string_view expression, const schedule_options &options = {})
     {
+        if (!options.id_ && name.find('@') != name.npos)
+            throw error(LI_E_INVALID, "the schedule of " + std::string(name) +
+                                          " has a tenant, so it needs an ID; pass schedule_options().id(...)");
         const std::string_view id = options.id_ ? std::string_view(*options.id_) : name;
         std::string json = "{\"expression\":" + internal::quoted(expression);
         json += ",\"input\":" + internal::quoted(options.payload_);
@@ -575,9 +581,13 @@ class engine
         return internal::sender::send_batch(get(), jobs);
     }
 
-    /* Counts the events of one function, or of all. */
+    /* Counts the events of one function, of one NAME@TENANT, or of all. */
     job_counts counts(std::string_view name = {}) const
     {
+        if (name.find('@') != name.npos) {
+            const function_jobs jobs = count_jobs(terminated(name)).at(0);
+            return { jobs.due + jobs.scheduled + jobs.retrying, jobs.running, 0, jobs.failed };
+        }
         const std::string target = physical(name);
         li_metrics metrics = LI_METRICS_INIT;
         const li_status status = li_metrics_get(get(), name.empty() ? nullptr : target.data(), target.size(), &metrics);
@@ -587,7 +597,8 @@ class engine
         return { metrics.pending, metrics.leased, metrics.succeeded, metrics.delivered + metrics.dropped };
     }
 
-    /* Counts the jobs of each function by state, in order of name, or those of one. */
+    /* Counts the jobs of each function by state, in order of name, or those of one. Here and below, NAME@TENANT
+     * chooses the jobs of one tenant. */
     std::vector<function_jobs> count_jobs(const std::string &name = {}) const
     {
         return internal::collect<li_job_counts>([&](li_job_counts_visitor each, void *user, li_error *detail) {

@@ -123,7 +123,8 @@ class mapping_options
     std::optional<std::string> on_failure_;
 };
 
-/* What engine::function returns. Each method takes effect at once, and returns the handle for the next. */
+/* What engine::function returns. Each method takes effect at once, and returns the handle for the next. In a job
+ * queue, the handle of NAME@TENANT takes concurrency, and the triggers that send events, such as on_schedule. */
 class function_handle : public resource_handle
 {
   public:
@@ -233,7 +234,7 @@ class function_handle : public resource_handle
   private:
     template <class Function, class... Arguments> function_handle apply(Function function, Arguments... arguments) const
     {
-        internal::checked(function, owner_, found_.arn, arguments...);
+        internal::checked(function, owner_, arn().c_str(), arguments...);
         return *this;
     }
     function_handle set_number(int32_t option, int64_t number) const

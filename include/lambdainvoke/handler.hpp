@@ -43,6 +43,12 @@ class context
     {
         return li_invocation_get_attempt(invocation_);
     }
+    /* The job's tenant, or the ID of Lambda's tenant isolation. It is empty if there is none. */
+    std::string_view tenant() const
+    {
+        const char *id = li_invocation_get_tenant(invocation_);
+        return id ? id : "";
+    }
     /* The time until the timeout. */
     std::chrono::milliseconds remaining() const
     {
@@ -68,7 +74,8 @@ class context
     {
         check(li_invocation_log(invocation_, line.data(), line.size()));
     }
-    /* Queues an event in the handler's own engine, as engine::send does. */
+    /* Queues an event in the handler's own engine, as engine::send does. In a job queue, it has the handler's tenant
+     * unless you name another, also on another thread. */
     li_id send(std::string_view name, std::string_view payload = "{}", const send_options &options = {}) const
     {
         li_engine *owner = li_invocation_get_engine(invocation_);

@@ -76,7 +76,8 @@ class event_config
     std::optional<std::string> on_failure_;
 };
 
-/* When an event is due, and which key keeps it from being queued twice. li_event_submit has the rules. */
+/* When an event is due, whose it is, and which keys keep it unique and in order. li_event_submit and jobs.h have the
+ * rules. */
 class send_options
 {
   public:
@@ -89,6 +90,19 @@ class send_options
     {
         options_.not_before_ms =
             internal::milliseconds(std::chrono::ceil<std::chrono::milliseconds>(time.time_since_epoch()));
+        return *this;
+    }
+    /* The customer to whom the job belongs (default: the tenant of the handler that sends it). Sending to NAME@TENANT does
+     * the same. */
+    send_options &tenant(std::string id)
+    {
+        tenant_ = std::move(id);
+        return *this;
+    }
+    /* The jobs of one function and tenant that have this key start one at a time, in the order of their sends. */
+    send_options &order_key(std::string key)
+    {
+        order_key_ = std::move(key);
         return *this;
     }
     send_options &unique_key(std::string key)
@@ -125,6 +139,8 @@ class send_options
     li_invoke_options get() const noexcept
     {
         li_invoke_options options = options_;
+        options.tenant = internal::slice(tenant_);
+        options.order_key = internal::slice(order_key_);
         options.unique_key = internal::slice(unique_key_);
         options.idempotency_key = internal::slice(idempotency_key_);
         return options;
@@ -134,6 +150,8 @@ class send_options
     friend struct internal::sender;
     bool *is_duplicate_ = nullptr;
     li_invoke_options options_ = LI_INVOKE_OPTIONS_INIT;
+    std::optional<std::string> tenant_;
+    std::optional<std::string> order_key_;
     std::optional<std::string> unique_key_;
     std::optional<std::string> idempotency_key_;
 };
@@ -161,7 +179,7 @@ class schedule_options
         timezone_ = std::move(name);
         return *this;
     }
-    /* Needed only if a function has several schedules (default: the function's name). */
+    /* Needed only for NAME@TENANT, or if a function has several schedules (default: the function's name). */
     schedule_options &id(std::string name)
     {
         id_ = std::move(name);
@@ -191,7 +209,8 @@ class schedule_options
 };
 
 /* With PostgreSQL, waiting includes the events that other processes run, and may be a few seconds old. The other
- * numbers are those of this engine, since it was opened. */
+ * numbers are those of this engine, since it was opened. For NAME@TENANT, the numbers are those of count_jobs: failed
+ * counts the stored failed jobs, and succeeded is 0, because metrics are kept only by function. */
 struct job_counts {
     uint64_t waiting;
     uint64_t running;
@@ -252,6 +271,9 @@ struct job_info {
     std::chrono::system_clock::time_point accepted_at;
     std::optional<std::chrono::system_clock::time_point> due_at;
     std::optional<std::chrono::system_clock::time_point> failed_at;
+    std::string tenant;             /* empty if it has none */
+    std::string order_key;          /* the same */
+    std::optional<li_id> waits_for; /* from get_job: the first job with its order key, if that is another */
 };
 
 struct job_page {
@@ -267,6 +289,14 @@ inline std::optional<std::chrono::system_clock::time_point> date_if_set(uint64_t
     if (unix_ms == 0)
         return std::nullopt;
     return date(unix_ms);
+}
+
+inline std::optional<li_id> id_if_set(const li_id &id) noexcept
+{
+    const li_id none = {};
+    if (std::memcmp(&id, &none, sizeof none) == 0)
+        return std::nullopt;
+    return id;
 }
 
 inline function_jobs copy_of(const li_job_counts &counts)
@@ -294,7 +324,10 @@ inline job_info copy_of(const li_job &job)
              job.error_message,
              date(job.accepted_ms),
              date_if_set(job.due_ms),
-             date_if_set(job.failed_ms) };
+             date_if_set(job.failed_ms),
+             job.tenant,
+             std::string(job.order_key.ptr, job.order_key.len),
+             id_if_set(job.waits_for) };
 }
 
 /* Calls list with a visitor, its user and an li_error, and returns copies of what was visited. */
@@ -306,15 +339,15 @@ template <class Item, class List> auto collect(List list)
     return copies;
 }
 
-/* Translates a template's logical ID, and returns any other name unchanged. */
+/* Translates a template's logical ID, which may have a tenant, and returns any other name unchanged. */
 inline std::string physical_name(li_engine *owner, std::string_view name)
 {
-    std::string given(name);
+    const std::string function(name.substr(0, name.find('@')));
     li_resource found = LI_RESOURCE_INIT;
-    li_resource_find(owner, LI_RESOURCE_FUNCTION, given.c_str(), &found, nullptr);
+    li_resource_find(owner, LI_RESOURCE_FUNCTION, function.c_str(), &found, nullptr);
     if (found.is_declared)
-        return found.name;
-    return given;
+        return found.name + std::string(name.substr(function.size()));
+    return std::string(name);
 }
 
 inline std::vector<batch_entry> with_physical_names(li_engine *owner, std::vector<batch_entry> jobs)
@@ -332,12 +365,17 @@ struct sender {
         return { sizeof(li_event_request), { name.data(), name.size() }, { payload.data(), payload.size() }, &options };
     }
 
-    /* A context may be used on another thread than its handler's, where the engine cannot tell who sends. */
+    /* A context may be used on another thread than its handler's, where the engine cannot tell which job sends, or of
+     * which tenant. */
     static send_options sent_by(li_invocation *invocation, send_options options)
     {
-        const li_id none = {};
-        if (options.unique_key_ && std::memcmp(&options.options_.sender, &none, sizeof none) == 0)
+        const char *tenant = li_invocation_get_tenant(invocation);
+        if (options.unique_key_ && !id_if_set(options.options_.sender))
             options.sender(parse_id(li_invocation_get_request_id(invocation)));
+        if (tenant && !options.tenant_) {
+            options.tenant(tenant);
+            options.options_.flags |= LI_INVOKE_INHERITED_TENANT;
+        }
         return options;
     }
 

@@ -16,19 +16,21 @@ namespace lambdainvoke
 class resource_handle
 {
   public:
-    /* Finds it as li_resource_find does. */
+    /* Finds it as li_resource_find does. A function's name may end in @TENANT, which its name and ARN then keep. */
     resource_handle(li_engine *owner, int32_t type, const std::string &any_name) : owner_(owner)
     {
-        internal::checked(li_resource_find, owner, type, any_name.c_str(), &found_);
+        const std::string plain = type == LI_RESOURCE_FUNCTION ? any_name.substr(0, any_name.find('@')) : any_name;
+        internal::checked(li_resource_find, owner, type, plain.c_str(), &found_);
+        tenant_suffix_ = any_name.substr(plain.size());
     }
     /* The physical name, which may differ from a template's logical ID. */
     std::string name() const
     {
-        return found_.name;
+        return found_.name + tenant_suffix_;
     }
     std::string arn() const
     {
-        return found_.arn;
+        return found_.arn + tenant_suffix_;
     }
 
   protected:
@@ -46,6 +48,7 @@ class resource_handle
 
     li_engine *owner_;
     li_resource found_ = LI_RESOURCE_INIT;
+    std::string tenant_suffix_;
 };
 
 /* The options of engine::add_queue. */

@@ -1,11 +1,14 @@
 /* cpp-jobs.cc - checks the job queue of lambdainvoke.hpp: its defaults and controls, IDs, error messages and the
  * destructor. cpp-jobs.sh builds it without RTTI, and runs it. */
 #include <lambdainvoke/lambdainvoke.hpp>
+#include <lambdainvoke/test.hpp>
 
 #undef NDEBUG
 #include <cassert>
 #include <future>
 #include <iostream>
+#include <map>
+#include <set>
 #include <thread>
 
 using namespace std::chrono_literals;
@@ -382,6 +385,122 @@ static void a_job_is_found_by_its_key()
     assert(jobs.run_all_now("mail", lambdainvoke::job_state::scheduled) == 1);
 }
 
+static void tenants_have_their_own_rates_pauses_and_keys()
+{
+    auto jobs = lambdainvoke::test_jobs();
+    std::map<std::string, int> n_runs;
+    jobs.function("hook", [&](std::string_view, lambdainvoke::context &job) { n_runs[std::string(job.tenant())]++; });
+    jobs.rate_limit("hook@*", 2, 1min);
+    jobs.rate_limit("hook@a: b@c", 3, 1min);
+    jobs.pause("hook@paused");
+    for (int i = 0; i < 4; i++)
+        jobs.send_batch({ { "hook" },
+                          { "hook@a: b@c" },
+                          { "hook@paused" },
+                          { "hook", "{}", lambdainvoke::send_options().tenant("acme") } });
+    jobs.advance(1s);
+    assert((n_runs == std::map<std::string, int>{ { "", 4 }, { "a: b@c", 3 }, { "acme", 2 } }));
+    assert(jobs.counts("hook@acme").waiting == 2 && jobs.counts("hook").waiting == 7);
+    assert(jobs.count_jobs("hook@paused").at(0).is_paused);
+    assert(jobs.list_jobs("hook@a: b@c", lambdainvoke::job_state::due).jobs.at(0).tenant == "a: b@c");
+    jobs.resume("hook@paused");
+    jobs.advance(2min);
+    assert(n_runs["paused"] == 4);
+
+    const li_id keyed = jobs.send("hook@acme", "{}", lambdainvoke::send_options().after(1h).unique_key("k"));
+    assert(lambdainvoke::to_string(jobs.find_job("hook@acme", "k").value()) == lambdainvoke::to_string(keyed));
+    assert(!jobs.find_job("hook", "k"));
+    assert(jobs.run_all_now("hook@paused", lambdainvoke::job_state::scheduled) == 0);
+    assert(jobs.run_all_now("hook@acme", lambdainvoke::job_state::scheduled) == 1);
+    expect_error("tenant", [&] { jobs.send("hook", "{}", lambdainvoke::send_options().tenant("")); });
+}
+
+static void each_tenant_has_its_limit()
+{
+    auto jobs = lambdainvoke::test_jobs();
+    std::vector<lambdainvoke::responder> open;
+    jobs.function("hook", lambdainvoke::respond_later(
+                              [&](std::string_view, const lambdainvoke::responder &later) { open.push_back(later); }));
+    jobs.limit("hook@*", 2);
+    jobs.limit("hook@acme", 3);
+    jobs.function("hook@small").concurrency(1);
+    for (int i = 0; i < 4; i++)
+        jobs.send_batch({ { "hook@acme" }, { "hook@other" }, { "hook@small" } });
+    jobs.run();
+    assert(jobs.counts("hook@acme").running == 3);
+    assert(jobs.counts("hook@other").running == 2);
+    assert(jobs.counts("hook@small").running == 1);
+}
+
+static void a_job_names_its_order_key_and_retry_all_takes_a_tenant()
+{
+    auto jobs = lambdainvoke::test_jobs();
+    const auto ordered = lambdainvoke::send_options().tenant("acme").order_key("order-7");
+    jobs.function("hook", [](std::string_view) { throw lambdainvoke::no_retry("down"); });
+    const li_id first = jobs.send("hook", "1", ordered);
+    const lambdainvoke::job_info second = jobs.get_job(jobs.send("hook", "2", ordered));
+    assert(second.order_key == "order-7");
+    assert(lambdainvoke::to_string(second.waits_for.value()) == lambdainvoke::to_string(first));
+    assert(!jobs.get_job(first).waits_for);
+    for (const char *name : { "hook@a", "hook@b" })
+        jobs.send(name, "{}", lambdainvoke::send_options().unique_key("k"));
+    jobs.run();
+    assert(jobs.counts("hook@acme").failed == 2 && jobs.failed("hook@acme").size() == 2);
+    assert(jobs.retry_all("hook@acme").size() == 2);
+    const auto others = jobs.retry_all("hook");
+    assert(others.size() == 2 && !others[0].failure && !others[1].failure);
+}
+
+/* Returns the tenants of the jobs that a handler of `first` has sent from another thread, by their payloads. */
+static std::map<std::string, std::string> send_from_a_thread(lambdainvoke::engine &jobs, uint32_t flags,
+                                                             const std::vector<lambdainvoke::batch_entry> &batch)
+{
+    std::map<std::string, std::string> tenants;
+    li_function_spec spec = jobs.function_spec();
+    const auto first = [&](std::string_view, lambdainvoke::context &job) {
+        std::async(std::launch::async, [&] {
+            job.send("next", "0");
+            job.send_batch(batch);
+        }).get();
+    };
+    spec.flags = flags;
+    jobs.function("first", first, spec);
+    jobs.function("next", [&](const std::string &body, lambdainvoke::context &job) { tenants[body] = job.tenant(); });
+    jobs.send("first", "{}", lambdainvoke::send_options().tenant("acme"));
+    jobs.run();
+    return tenants;
+}
+
+static void a_context_passes_its_tenant_on_only_in_a_job_queue()
+{
+    using tenants = std::map<std::string, std::string>;
+    auto jobs = lambdainvoke::test_jobs();
+    lambdainvoke::engine lambda;
+    assert((send_from_a_thread(
+                jobs, 0,
+                { { "next", "1" }, { "next@b", "2" }, { "next", "3", lambdainvoke::send_options().tenant("c") } }) ==
+            tenants{ { "0", "acme" }, { "1", "acme" }, { "2", "b" }, { "3", "c" } }));
+    assert((send_from_a_thread(lambda, LI_FUNCTION_PER_TENANT, { { "next", "1" } }) ==
+            tenants{ { "0", "" }, { "1", "" } }));
+}
+
+static void triggers_send_the_jobs_of_a_tenant()
+{
+    lambdainvoke::test jobs;
+    std::multiset<std::string> runs;
+    jobs.use_job_defaults().function("report",
+                                     [&](std::string_view, lambdainvoke::context &job) { runs.emplace(job.tenant()); });
+    jobs.schedule("report@a", "rate(1 hour)", lambdainvoke::schedule_options().id("a").unique_key("k"));
+    jobs.function("report@b").on_schedule("rate(1 hour)").on_upload("inbox");
+    jobs.upload("inbox", "key");
+    jobs.send("report@c");
+    jobs.advance(61min);
+    assert((runs == std::multiset<std::string>{ "a", "b", "b", "c" }));
+    expect_error("needs an ID", [&] { jobs.schedule("report@a", "rate(1 hour)"); });
+    expect_error("cannot have a tenant", [&] { jobs.function("report@a").on_http("GET /"); });
+    expect_error("@", [&] { jobs.function("report").on_success(jobs.function("report@a")); });
+}
+
 int main()
 try {
     a_job_is_found_by_its_key();
@@ -403,6 +522,11 @@ try {
     jobs_are_counted_listed_and_hastened();
     a_snooze_uses_no_attempt_and_a_cancelled_job_gets_no_other();
     priorities_and_rate_limits_order_the_starts();
+    tenants_have_their_own_rates_pauses_and_keys();
+    each_tenant_has_its_limit();
+    a_job_names_its_order_key_and_retry_all_takes_a_tenant();
+    a_context_passes_its_tenant_on_only_in_a_job_queue();
+    triggers_send_the_jobs_of_a_tenant();
     std::cout << "the C++ job queue has its defaults and controls, and explains its errors\n";
 } catch (const std::exception &failure) {
     std::cerr << failure.what() << "\n";
