@@ -10,6 +10,7 @@
 #include <lambdainvoke/lambdainvoke.h>
 
 #include "base/format/failed.h"
+#include "base/format/names.h"
 #include "base/time.h"
 #include "cli/jobs.h"
 #include "cli/queue.h"
@@ -87,6 +88,17 @@ static void flatten(char *text)
     cli_tame(text);
 }
 
+/* A name without a tenant covers all tenants. */
+static int is_row_of(const lii_failed_row *row, const char *name)
+{
+    li_slice function = lii_slice(name, LI_Z);
+    li_slice tenant = lii_name_cut_tenant(&function);
+
+    if (tenant.ptr && (tenant.len == 0 || !lii_slice_is(tenant, row->tenant)))
+        return 0;
+    return lii_slice_is(function, row->function);
+}
+
 static li_status add_line(reader *r, const char *id, li_slice value)
 {
     char time[LII_TIME_SIZE];
@@ -95,14 +107,15 @@ static li_status add_line(reader *r, const char *id, li_slice value)
     lii_buf text;
 
     lii_failed_row_read(value, &row);
-    if (r->wanted && strcmp(r->wanted, row.function) != 0)
+    if (r->wanted && !is_row_of(&row, r->wanted))
         return LI_OK;
+    flatten(row.tenant);
     flatten(row.error_type);
     flatten(row.error_message);
     lii_time_ms(row.failed_ms, time);
     lii_buf_init(&text, &lii_malloc_allocator);
-    lii_buf_addf(&text, "%s\t%s\t%s%s%s\t%u\t", id, time, row.function, row.qualifier[0] ? ":" : "", row.qualifier,
-                 (unsigned)row.attempts);
+    lii_buf_addf(&text, "%s\t%s\t%s%s%s", id, time, row.function, row.qualifier[0] ? ":" : "", row.qualifier);
+    lii_buf_addf(&text, "%s%s\t%u\t", row.tenant[0] ? "@" : "", row.tenant, (unsigned)row.attempts);
     lii_buf_addf(&text, "%s%s%s", row.error_type, row.error_type[0] ? ": " : "", row.error_message);
     lii_buf_add_byte(&text, '\0');
     line.failed_ms = row.failed_ms;
@@ -259,7 +272,7 @@ const cli_command cli_failed = {
     "  discard URI ID ...    delete the events\n"
     "\n"
     "  --all                 retry, discard: all failed events, instead of IDs\n"
-    "  --function NAME       list, --all: only the events of this function\n"
+    "  --function NAME       list, --all: only the events of this function, or of NAME@TENANT\n"
     "\n"
     "The program that uses the database may keep running. With SQLite, retry and discard then need it to have called\n"
     "li_sqlite_control_listen, as lambdainvoked does. `lambdainvoke jobs` also works on the events that wait or run.\n"

@@ -48,7 +48,7 @@ typedef struct arguments {
 
 static void print_pause(lii_json_value response)
 {
-    cli_print_text(lii_json_field(response, "function"), 200);
+    cli_print_text(lii_json_field(response, "function"), LI_QUEUE_LANE_MAX);
     puts(lii_json_field(response, "paused").type == LII_JSON_TRUE ? " paused" : " resumed");
 }
 
@@ -312,11 +312,13 @@ const cli_command cli_jobs = {
     "  count                 print each function's jobs by state, and the age of its oldest due job (the default);\n"
     "                        also the rows that wait in the outbox, and the records that wait for destinations\n"
     "  list                  print one page of jobs, by function and state\n"
-    "  show ID               print a job with its payload, attempts, next time and last error\n"
+    "  show ID               print a job with its payload, attempts, next time and last error, and the job that\n"
+    "                        it waits for because of its order key\n"
     "  run-now ID ...        make waiting jobs due now, ahead of the others of their function\n"
     "  cancel ID ...         remove waiting jobs, or ask running ones to stop\n"
     "  retry ID ...          queue failed jobs again, oldest first, each with a new ID and new retries; of those\n"
-    "                        with one unique key, the newest is queued and the others stay failed\n"
+    "                        with one unique key, the newest is queued and the others stay failed. A job\n"
+    "                        with an order key goes behind the jobs that now have that key\n"
     "  discard ID ...        delete failed jobs\n"
     "  records               print one page of the records that wait for --destination\n"
     "  discard-records ID ...\n"
@@ -340,6 +342,9 @@ const cli_command cli_jobs = {
     "                        run-now: all jobs and records that wait for a retry;\n"
     "                        discard-records: all records of the destination\n"
     "  --port PORT           web: the port (default: any free one)\n"
+    "\n"
+    "Write NAME@TENANT for a function to choose the jobs of one tenant. A plain NAME covers all tenants, except with\n"
+    "--key, because each tenant has its own keys.\n"
     "\n"
     "A program that has FILE open must call li_sqlite_control_listen, or listen() in C++. Only the file's owner and root\n"
     "can then reach it. Without a program, the command opens the file itself. It never runs a job.\n"

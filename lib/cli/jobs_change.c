@@ -171,7 +171,7 @@ typedef struct retry_report {
 } retry_report;
 
 /* The member `duplicate` is always false. It stays for the scripts that read it. */
-static void print_retry(void *user, const li_retried_job *job)
+static void print_retry(void *user, const li_retried_job *job, int is_last_in_key)
 {
     retry_report *report = user;
     char new_id[LI_ID_TEXT_SIZE];
@@ -184,9 +184,10 @@ static void print_retry(void *user, const li_retried_job *job)
     if (job->error)
         report->status = report_error(report->client, "retry", id, *job->error);
     else if (report->change->is_json)
-        printf("{\"id\":\"%s\",\"new_id\":\"%s\",\"duplicate\":false}\n", id, new_id);
+        printf("{\"id\":\"%s\",\"new_id\":\"%s\",\"duplicate\":false%s}\n", id, new_id,
+               is_last_in_key ? ",\"last_in_order_key\":true" : "");
     else
-        printf("%s queued again as %s\n", id, new_id);
+        printf("%s queued again as %s%s\n", id, new_id, is_last_in_key ? ", and is now last in its order key" : "");
     fflush(stdout);
 }
 

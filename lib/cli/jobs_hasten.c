@@ -41,7 +41,7 @@ static void hasten_functions(run_all *run, lii_json_value rows, const char *stat
     lii_json_value row;
 
     for (size_t at = 0; run->status == CLI_OK && lii_json_next(rows, &at, NULL, &row);) {
-        char name[100];
+        char name[LI_QUEUE_LANE_MAX + 1];
 
         jobs_text(row, "function", name, sizeof name);
         run->n_scheduled += lii_json_get_i64(row, "scheduled", 0);

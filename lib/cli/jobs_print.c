@@ -10,6 +10,7 @@
 #include "cli/jobs.h"
 
 enum { LABEL_COLUMNS = 12, PAYLOAD_COLUMNS = 28, ERROR_COLUMNS = 80, REASON_COLUMNS = 256, SPAN_SIZE = 32 };
+enum { KEY_COLUMNS = 36 }; /* at most, for a tenant or an order key in a list */
 
 /* JSON allows the C1 and bidi controls in a string, so everything beyond ASCII is escaped. */
 void jobs_print_json(lii_json_value response)
@@ -175,13 +176,62 @@ static void print_preview(lii_json_value row, int width)
         printf("%*s", width < 0 ? width : 0, "(binary)");
 }
 
-static void print_row(lii_json_value job, int columns, int64_t now_ms)
+/* The widths of a list. A column that no job of the page needs has 0, and is left out. */
+typedef struct list_columns {
+    int function;
+    int tenant;
+    int order_key;
+} list_columns;
+
+static int is_binary(lii_json_value row, const char *name)
+{
+    char encoded_name[40];
+
+    snprintf(encoded_name, sizeof encoded_name, "%s_base64", name);
+    return has_text(row, encoded_name);
+}
+
+static int measure_optional(lii_json_value rows, const char *member)
+{
+    int columns = measure_names(rows, member);
+    lii_json_value row;
+
+    for (size_t at = 0; lii_json_next(rows, &at, NULL, &row);)
+        if (has_text(row, member) || is_binary(row, member))
+            return columns < KEY_COLUMNS ? columns : KEY_COLUMNS;
+    return 0;
+}
+
+static void print_optional(lii_json_value row, const char *member, int columns)
+{
+    if (columns == 0)
+        return;
+    if (has_text(row, member))
+        cli_print_text(lii_json_field(row, member), -columns);
+    else
+        printf("%-*s", columns, is_binary(row, member) ? "(binary)" : "-");
+    printf("  ");
+}
+
+static void print_headings(const list_columns *columns)
+{
+    printf("%-36s  %-*s  ", "ID", columns->function, "FUNCTION");
+    if (columns->tenant > 0)
+        printf("%-*s  ", columns->tenant, "TENANT");
+    if (columns->order_key > 0)
+        printf("%-*s  ", columns->order_key, "ORDER KEY");
+    printf("%-9s  %8s  %-13s%-*s  %s\n", "STATE", "ATTEMPTS", "DUE/FAILED", PAYLOAD_COLUMNS, "PAYLOAD", "LAST ERROR");
+}
+
+static void print_row(lii_json_value job, const list_columns *columns, int64_t now_ms)
 {
     int64_t due_ms = lii_json_get_i64(job, "due_ms", 0);
     int has_error = has_text(job, "error_type") || has_text(job, "error_message");
 
     cli_print_text(lii_json_field(job, "id"), -(LI_ID_TEXT_SIZE + 1));
-    cli_print_text(lii_json_field(job, "function"), -(columns + 2));
+    cli_print_text(lii_json_field(job, "function"), -(columns->function + 2));
+    print_optional(job, "tenant", columns->tenant);
+    print_optional(job, "order_key", columns->order_key);
     cli_print_text(lii_json_field(job, "state"), -9);
     printf("  %8" PRId64 "  ", lii_json_get_i64(job, "attempts", 0));
     print_relative(stdout, due_ms > 0 ? due_ms : lii_json_get_i64(job, "failed_ms", 0), now_ms, 13);
@@ -211,15 +261,15 @@ void jobs_print_list(lii_json_value response)
 {
     lii_json_value rows = lii_json_field(response, "jobs");
     int64_t now_ms = lii_json_get_i64(response, "now_ms", 0);
-    int columns = measure_names(rows, "function");
+    const list_columns columns = { measure_names(rows, "function"), measure_optional(rows, "tenant"),
+                                   measure_optional(rows, "order_key") };
     lii_json_value row;
     size_t n = 0;
 
     for (size_t at = 0; lii_json_next(rows, &at, NULL, &row); n++) {
         if (n == 0)
-            printf("%-36s  %-*s  %-9s  %8s  %-13s%-*s  %s\n", "ID", columns, "FUNCTION", "STATE", "ATTEMPTS",
-                   "DUE/FAILED", PAYLOAD_COLUMNS, "PAYLOAD", "LAST ERROR");
-        print_row(row, columns, now_ms);
+            print_headings(&columns);
+        print_row(row, &columns, now_ms);
     }
     end_page(response, n, "No jobs.");
 }
@@ -330,6 +380,7 @@ void jobs_print_job(lii_json_value response)
     print_field("ID", job, "id");
     print_field("Function", job, "function");
     print_field("Qualifier", job, "qualifier");
+    print_field("Tenant", job, "tenant");
     print_field("State", job, "state");
     printf("%-*s%" PRId64 "\n", LABEL_COLUMNS, "Attempts", lii_json_get_i64(job, "attempts", 0));
     print_time("Queued", lii_json_get_i64(job, "accepted_ms", 0), now_ms);
@@ -338,5 +389,7 @@ void jobs_print_job(lii_json_value response)
     print_field("Error type", job, "error_type");
     print_field("Error", job, "error_message");
     print_field("Unique key", job, "unique_key");
+    print_field("Order key", job, "order_key");
+    print_field("Waits for", job, "waits_for");
     print_field("Payload", job, "payload");
 }

@@ -106,7 +106,7 @@ static const char *name_source(const jobs_client *c)
     return jobs_client_has_file(c) ? "file" : "database";
 }
 
-static void write_retried(void *out, const li_retried_job *job)
+static void write_retried(void *out, const li_retried_job *job, int is_last_in_key)
 {
     char id[LI_ID_TEXT_SIZE];
 
@@ -115,6 +115,7 @@ static void write_retried(void *out, const li_retried_job *job)
     lii_json_member_string(out, "id", id, LI_Z);
     if (job->error)
         lii_json_member_string(out, "reason", job->error->text, LI_Z);
+    lii_json_member_bool(out, "last_in_order_key", is_last_in_key);
     lii_json_close(out, '}');
 }
 
@@ -145,7 +146,7 @@ static enum MHD_Result begin_retry(page_server *s, struct MHD_Connection *connec
 {
     const lii_retry_client client = jobs_retry_client(s->client);
     li_error err = LI_ERROR_INIT;
-    char function[100];
+    char function[LI_QUEUE_LANE_MAX + 1];
     char response[100];
     li_status status;
 

@@ -21,15 +21,17 @@
  *     restore                   cursor? ids?                    the same; the intact jobs are now among the failed
  *     pause, resume             function                        function, paused
  *
- * A failure has only `error`, with status, detail and message. Bytes that are not UTF-8 are in NAME_base64 instead of
- * NAME. The command and the library may be of different releases, so members are added but never changed. An unknown
- * operation or member is refused, because ignoring a filter could change the wrong jobs. */
+ * A function is NAME or NAME@TENANT. A failure has only `error`, with status, detail and message. Bytes that are not
+ * UTF-8 are in MEMBER_base64 instead of MEMBER. The command and the library may be of different releases, so members
+ * are added but never changed. An unknown operation or member is refused, because ignoring a filter could change the
+ * wrong jobs. */
 #include <stdlib.h>
 
 #include <lambdainvoke/lambdainvoke.h>
 
 #include "base/error.h"
 #include "base/format/failed.h"
+#include "base/format/names.h"
 #include "base/outbox_view.h"
 #include "base/private.h"
 #include "base/slice.h"
@@ -38,7 +40,8 @@
 #include "json/scan.h"
 #include "json/write.h"
 
-enum { DEFAULT_PAGE_JOBS = 50, FUNCTION_NAME_MAX = 64, MEMBER_SIZE = LI_JOBS_CURSOR_SIZE + 100 };
+enum { DEFAULT_PAGE_JOBS = 50, FUNCTION_NAME_MAX = 64, MEMBER_SIZE = LI_QUEUE_LANE_MAX + 1 };
+_Static_assert(MEMBER_SIZE > FUNCTION_NAME_MAX + sizeof ":0:" + LI_JOBS_CURSOR_SIZE, "a member must hold a cursor");
 
 typedef struct control_request {
     li_engine *engine;
@@ -57,6 +60,14 @@ typedef struct control_request {
     lii_json_writer out;
     li_error err;
 } control_request;
+
+static li_slice without_tenant(const char *function)
+{
+    li_slice name = lii_slice(function, LI_Z);
+
+    lii_name_cut_tenant(&name);
+    return name;
+}
 
 /* ---- writing */
 
@@ -121,6 +132,7 @@ static li_slice shown_payload(const li_job *job)
 
 static void put_control_job(void *user, const li_job *job)
 {
+    static const li_id none;
     control_request *r = user;
 
     r->n_jobs++;
@@ -128,6 +140,7 @@ static void put_control_job(void *user, const li_job *job)
     put_control_id(r, "id", &job->id);
     put_control_text(r, "function", job->function);
     put_control_text(r, "qualifier", job->qualifier);
+    put_control_text(r, "tenant", job->tenant);
     put_control_text(r, "state", li_job_state_name(job->state));
     lii_json_member_u64(&r->out, "attempts", job->attempts);
     put_control_time(r, "accepted_ms", job->accepted_ms);
@@ -138,6 +151,9 @@ static void put_control_job(void *user, const li_job *job)
         lii_json_member_u64(&r->out, "sequence", job->sequence);
     }
     put_control_bytes(r, "unique_key", job->unique_key);
+    put_control_bytes(r, "order_key", job->order_key);
+    if (memcmp(&job->waits_for, &none, sizeof none) != 0)
+        put_control_id(r, "waits_for", &job->waits_for);
     put_control_bytes(r, "error_type", lii_slice(job->error_type, LI_Z));
     put_control_bytes(r, "error_message", lii_slice(job->error_message, LI_Z));
     lii_json_member_u64(&r->out, "payload_bytes", job->payload_len);
@@ -173,7 +189,7 @@ typedef struct control_page {
     control_request *request;
     int32_t first_state;
     int32_t last_state;
-    /* The position. As a cursor, it is FUNCTION:STATE:WITHIN. */
+    /* The position. As a cursor, it is FUNCTION:STATE:WITHIN. The function has no tenant, which may contain a colon. */
     char function[FUNCTION_NAME_MAX + 1];
     int32_t state;
     char within[LI_JOBS_CURSOR_SIZE];
@@ -207,12 +223,15 @@ static li_status begin_control_page(control_request *r, control_page *page)
 static void fill_control_page(control_page *page, const char *function)
 {
     control_request *r = page->request;
-    int order = strcmp(function, page->function);
+    char name[sizeof page->function];
+    int order;
 
+    snprintf(name, sizeof name, "%.*s", LII_TEXT(without_tenant(function)));
+    order = strcmp(name, page->function);
     if (order < 0 || page->has_more)
         return;
     if (order > 0) {
-        snprintf(page->function, sizeof page->function, "%.64s", function);
+        memcpy(page->function, name, sizeof name);
         page->state = page->first_state;
         page->within[0] = '\0';
     }
@@ -419,9 +438,16 @@ static li_status control_discard_records(control_request *r)
 
 /* ---- the operations on jobs */
 
-static li_status control_list(control_request *r)
+static int is_function_unknown(control_request *r)
 {
     li_function_info info = { .size = sizeof info };
+    li_slice name = without_tenant(r->function);
+
+    return li_function_describe(r->engine, name.ptr, name.len, NULL, 0, &info, NULL) == LI_E_NOT_FOUND;
+}
+
+static li_status control_list(control_request *r)
+{
     control_page page;
     li_status status = begin_control_page(r, &page);
 
@@ -438,8 +464,7 @@ static li_status control_list(control_request *r)
     snprintf(r->cursor, sizeof r->cursor, "%s:%d:%s", page.function, (int)page.state, page.within);
     put_control_text(r, "cursor", page.has_more ? r->cursor : "");
     if (r->function[0] && r->n_jobs == 0)
-        put_control_flag(r, "is_unknown",
-                         li_function_describe(r->engine, r->function, LI_Z, NULL, 0, &info, NULL) == LI_E_NOT_FOUND);
+        put_control_flag(r, "is_unknown", is_function_unknown(r));
     return status == LI_OK ? page.status : status;
 }
 

@@ -1,6 +1,6 @@
-/* retry.c - retries many failed jobs: oldest first, in batches, and of those with one unique key only the newest.
- * li_jobs_retry_all, `lambdainvoke jobs` and its page all use it. It is a client of request.c, so it may run in another
- * process than the queue, and no request holds up a program for long.
+/* retry.c - retries many failed jobs: oldest first, in batches, and of a tenant's jobs with one unique key only the
+ * newest. li_jobs_retry_all, `lambdainvoke jobs` and its page all use it. It is a client of request.c, so it may run in
+ * another process than the queue, and no request holds up a program for long.
  *
  * All jobs are collected first, so the workers' timing decides nothing, and a job that fails again is not retried twice.
  * The older jobs of a key stay among the failed jobs, because only the operator knows whether they are outdated. */
@@ -24,12 +24,13 @@ typedef struct retry_job {
     size_t key_len;          /* 0: it has no unique key */
     struct retry_job *older; /* the previous job with its key */
     int has_newer;
+    int has_order_key;
 } retry_job;
 
 struct lii_retry_run {
     lii_retry_client client;
     lii_buf jobs; /* of retry_job */
-    lii_buf keys; /* each is a function, a qualifier and a unique key, in JSON */
+    lii_buf keys; /* each is a function, a qualifier, a tenant and a unique key, in JSON */
     size_t next;  /* in jobs */
     lii_buf request;
     lii_json_writer out;
@@ -124,12 +125,20 @@ static li_status ask_for_retry(lii_retry_run *run, lii_json_value *response, li_
 
 /* ---- collecting */
 
+/* A program of release 0.9 leaves out the order key. */
+static int has_listed_key(lii_json_value listed, const char *name, const char *encoded_name)
+{
+    return lii_json_field(listed, name).len > strlen("\"\"") ||
+           lii_json_field(listed, encoded_name).type == LII_JSON_STRING;
+}
+
 static void add_retry_job(lii_retry_run *run, lii_json_value listed)
 {
-    static const char *const key_parts[] = { "function", "qualifier", "unique_key", "unique_key_base64" };
+    static const char *const key_parts[] = { "function", "qualifier", "tenant", "unique_key", "unique_key_base64" };
     retry_job job = { .id = retry_id(listed, "id"), .key_at = run->keys.len };
-    int has_key = lii_json_field(listed, "unique_key").len != strlen("\"\"");
+    int has_key = has_listed_key(listed, "unique_key", "unique_key_base64");
 
+    job.has_order_key = has_listed_key(listed, "order_key", "order_key_base64");
     job.first_sent_ms = lii_json_get_i64(listed, "first_sent_ms", 0);
     job.sequence = lii_json_get_i64(listed, "sequence", 0);
     for (size_t i = 0; has_key && i < sizeof key_parts / sizeof key_parts[0]; i++) {
@@ -334,7 +343,7 @@ static li_status queue_retry_batch(lii_retry_run *run, li_error *err)
 }
 
 /* Reports a job of the batch, and then the older ones of its key. */
-static void report_retry(const lii_retry_run *run, size_t i, li_retried_job_visitor each, void *user)
+static void report_retry(const lii_retry_run *run, size_t i, lii_retry_visitor each, void *user)
 {
     const lii_redrive *result = &run->results[i];
     li_retried_job told = { sizeof told, run->batch[i]->id, result->new_id, NULL, 0, 0 };
@@ -343,7 +352,7 @@ static void report_retry(const lii_retry_run *run, size_t i, li_retried_job_visi
 
     if (result->error.status != LI_OK)
         told.error = &result->error;
-    each(user, &told);
+    each(user, &told, !told.error && run->batch[i]->has_order_key);
     li_id_format(told.error ? &told.id : &told.new_id, newest);
     lii_error(&reason, LI_E_CONFLICT, LI_DETAIL_NONE, newest,
               "the job stays among the failed jobs, because the newer job %s has its unique key; "
@@ -352,12 +361,11 @@ static void report_retry(const lii_retry_run *run, size_t i, li_retried_job_visi
     told = (li_retried_job){ .size = sizeof told, .error = &reason };
     for (const retry_job *job = run->batch[i]->older; job; job = job->older) {
         told.id = job->id;
-        each(user, &told);
+        each(user, &told, 0);
     }
 }
 
-li_status li_private_retry_step(lii_retry_run *run, li_retried_job_visitor each, void *user, int *is_done,
-                                li_error *err)
+li_status li_private_retry_step(lii_retry_run *run, lii_retry_visitor each, void *user, int *is_done, li_error *err)
 {
     li_status status;
 
@@ -375,8 +383,18 @@ li_status li_private_retry_step(lii_retry_run *run, li_retried_job_visitor each,
 
 typedef struct own_retry {
     li_engine *engine;
+    li_retried_job_visitor each;
+    void *user;
     lii_buf response;
 } own_retry;
+
+static void report_own_retry(void *retry, const li_retried_job *job, int is_last_in_key)
+{
+    const own_retry *own = retry;
+
+    (void)is_last_in_key;
+    own->each(own->user, job);
+}
 
 static li_status send_to_own_engine(void *sender, li_slice request, li_slice *response, li_error *err)
 {
@@ -390,7 +408,7 @@ static li_status send_to_own_engine(void *sender, li_slice request, li_slice *re
 
 li_status li_jobs_retry_all(li_engine *engine, const char *name, li_retried_job_visitor each, void *user, li_error *err)
 {
-    own_retry own = { .engine = engine };
+    own_retry own = { .engine = engine, .each = each, .user = user };
     lii_retry_client client = { .send = send_to_own_engine, .sender = &own };
     lii_retry_run *run;
     li_status status;
@@ -408,7 +426,7 @@ li_status li_jobs_retry_all(li_engine *engine, const char *name, li_retried_job_
     lii_buf_init(&own.response, client.allocator);
     status = li_private_retry_begin(&client, name, NULL, 0, &run, err);
     while (status == LI_OK && !is_done)
-        status = li_private_retry_step(run, each, user, &is_done, err);
+        status = li_private_retry_step(run, report_own_retry, &own, &is_done, err);
     li_private_retry_free(run);
     lii_buf_fini(&own.response);
     return status;

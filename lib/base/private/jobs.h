@@ -29,10 +29,12 @@ typedef struct lii_retry_client {
 LI_API li_status li_private_retry_begin(const lii_retry_client *client, const char *function, const li_id *ids,
                                         size_t n_ids, lii_retry_run **run, li_error *err);
 LI_API size_t li_private_retry_count(const lii_retry_run *run); /* the number of collected jobs */
-/* Retries the next batch. Repeat it until it sets *is_done or fails. */
+/* is_last_in_key: the job has an order key, and has been queued behind the other jobs with that key. */
 struct li_retried_job;
-LI_API li_status li_private_retry_step(lii_retry_run *run, void (*each)(void *user, const struct li_retried_job *job),
-                                       void *user, int *is_done, li_error *err);
+typedef void (*lii_retry_visitor)(void *user, const struct li_retried_job *job, int is_last_in_key);
+/* Retries the next batch. Repeat it until it sets *is_done or fails. */
+LI_API li_status li_private_retry_step(lii_retry_run *run, lii_retry_visitor each, void *user, int *is_done,
+                                       li_error *err);
 LI_API void li_private_retry_free(lii_retry_run *run);
 
 /* liblambdainvoke-sqlite: as li_sqlite_open, for a short time. A process that opens the file meanwhile waits for it. */

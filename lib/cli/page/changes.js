@@ -2,7 +2,7 @@
 //
 // Results and errors go to #done, because the row of a button may be gone by then.
 
-const BATCH_JOBS = 100; // LII_FAILED_BATCH
+const BATCH_JOBS = 80; // so many IDs and the longest NAME@TENANT fit into a request
 const bulk = { isBusy: false, isRunning: false, shouldStop: false }; // it is busy from the click, and runs from the confirmation
 
 const report = (text, problem) => fill($("#done"), text, problem && el("span", { className: "bad" }, text && " ", visible(problem)));
@@ -29,7 +29,7 @@ function jobButtons(job) {
   const act = (op, verb, describe) => () => change({ op, id: job.id }, `${verb} ${name}`, describe);
   const cancel = act("cancel", "cancel", (result) => (result.was_running ? `Asked the handler of ${name} to stop.` : `Cancelled ${name}.`));
   const runNow = act("run-now", "run", () => `Made ${name} due.`);
-  const retry = act("retry", "retry", (result) => `Queued ${name} again as ${result.new_id}.`);
+  const retry = act("retry", "retry", (result) => `Queued ${name} again as ${result.new_id}.${orderKey(job) && " It is now last in its order key."}`);
   const discard = act("discard", "discard", () => `Discarded ${name}.`);
   if (job.state === "failed") return [plain("Retry", retry), careful("Discard", discard, `Discard ${name}? This cannot be undone.`)].map(keyed);
   const cancelButton = keyed(careful("Cancel", cancel, `Cancel ${name}? This cannot be undone.`));
@@ -49,7 +49,7 @@ function sendRecordsButton() {
 // ---- all jobs of a list
 //
 // A plan collects the jobs before the page asks, so the question has their exact number, and later jobs are not affected. It returns
-// that number, and steps that yield { changed, left, reason }. A job that the queue refuses to change does not stop the others.
+// that number, and steps that yield { changed, left, reason, isReordered }. A job that the queue refuses to change does not stop the others.
 
 async function collectIds(name, jobState) {
   const ids = new Set();
@@ -63,8 +63,9 @@ async function planRetry(name) {
     while (run) {
       const step = await call({ op: "retry-step", run });
       const left = step.results.filter((result) => result.reason);
+      const isReordered = step.results.some((result) => result.last_in_order_key);
       run = step.run;
-      yield { changed: step.results.length - left.length, left: left.length, reason: left[0] && `${left[0].id}: ${left[0].reason}` };
+      yield { changed: step.results.length - left.length, left: left.length, reason: left[0] && `${left[0].id}: ${left[0].reason}`, isReordered };
     }
   }
   return { total: jobs, steps };
@@ -111,8 +112,8 @@ const BULK_ACTIONS = {
 const stopButton = () => keyed(plain("Stop", () => (bulk.shouldStop = true)));
 
 async function runSteps(plan, describe) {
-  const sum = { changed: 0, left: 0, reason: "" };
-  const tell = (end) => report(describe(plural(sum.changed, "job")), [sum.left > 0 && `Left ${plural(sum.left, "job")}. ${sum.reason}`, end].filter(Boolean).join(" "));
+  const sum = { changed: 0, left: 0, reason: "", note: "" };
+  const tell = (end) => report(describe(plural(sum.changed, "job")) + sum.note, [sum.left > 0 && `Left ${plural(sum.left, "job")}. ${sum.reason}`, end].filter(Boolean).join(" "));
   Object.assign(bulk, { isRunning: true, shouldStop: false });
   fill($("#bulk"), stopButton());
   try {
@@ -120,6 +121,7 @@ async function runSteps(plan, describe) {
       sum.changed += step.changed;
       sum.left += step.left;
       if (step.left > 0) sum.reason ||= step.reason;
+      if (step.isReordered) sum.note = " Those with an order key are now last in their keys.";
       if (bulk.shouldStop) return tell("Stopped.");
       tell();
     }

@@ -37,12 +37,15 @@ function jobFacts(job, jobState, now) {
   const time = (ms) => ms && `${instant(ms)} UTC (${relative(ms, now)})`;
   const facts = [
     ["Function", visible(job.function + (job.qualifier && `:${job.qualifier}`))],
+    ["Tenant", job.tenant && el("a", { href: link(withTenant(job.function, job.tenant), job.state) }, visible(job.tenant))],
     ["State", jobState],
     ["Attempts", String(job.attempts)],
     ["Queued", time(job.accepted_ms)],
     ["Due", time(job.due_ms)],
     ["Last failure", time(job.failed_ms)],
     ["Unique key", memberText(job, "unique_key")],
+    ["Order key", orderKey(job)],
+    ["Waits for", job.waits_for && jobLink({ id: job.waits_for })],
   ];
   return el(
     "table",
@@ -77,7 +80,7 @@ function openJob(id, others = []) {
     payloadText = memberText(job, "payload");
     return [
       dialogTitle(job.id),
-      jobFacts(isGone ? { ...job, accepted_ms: 0, due_ms: 0, failed_ms: 0 } : job, isGone ? "no longer in the queue" : job.state, now_ms),
+      jobFacts(isGone ? { ...job, accepted_ms: 0, due_ms: 0, failed_ms: 0, waits_for: "" } : job, isGone ? "no longer in the queue" : job.state, now_ms),
       lastError(job) && el("section", { "data-key": "error" }, h2("Last error"), el("pre", { className: "bad", tabIndex: 0 }, lastError(job))),
       payload,
       !isGone && el("p", { className: "row", "data-key": "buttons" }, jobButtons(job)),

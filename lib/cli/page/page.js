@@ -1,5 +1,6 @@
 // page.js - the page of `lambdainvoke jobs FILE web`: its state, its requests and its refresh. The fragment of its URL is
-// TOKEN/FUNCTION/STATE. The build joins the web console's base.js, dom.js and controls.js and the files of this folder into one script.
+// TOKEN/FUNCTION/STATE, where the function may be NAME@TENANT.
+// The build joins the web console's base.js, dom.js and controls.js and the files of this folder into one script.
 //
 //     tables.js    the counts and the list of jobs      dialog.js    one job, and the rows of the outbox
 //     changes.js   the buttons that change jobs         search.js    the search field
@@ -23,7 +24,8 @@ const view = {
   name: "",
   state: "",
   cursors: [""], // of the pages up to the one that is shown
-  functions: [], // the counts of each
+  functions: [], // the counts of each, and of the tenant that the URL names
+  tenantProblem: "", // why the queue does not count that tenant
   source: "", // a key of SOURCES, or "" while the queue cannot be read
   readAt: 0, // the date of the counts
   turn: 0, // only the newest refresh may draw
@@ -83,6 +85,7 @@ async function readPage(counts) {
 
 function explainMissingList(counts) {
   if (!view.name) return "This queue has no functions yet.";
+  if (view.tenantProblem) return visible(view.tenantProblem);
   if (!counts) return `This queue has no function "${visible(view.name)}". Choose one from the table above.`;
   if (!STATES.includes(view.state)) return `There is no state "${visible(view.state)}". Choose one of the tabs above.`;
   return "";
@@ -103,10 +106,24 @@ async function loadJobs(turn) {
   }
 }
 
+// Adds the row of NAME@TENANT below that of its function. Returns the reason if the queue refuses to count it.
+async function addTenantCounts(name, functions) {
+  if (!name.includes("@")) return "";
+  try {
+    const counted = await call({ op: "count", function: name });
+    functions.splice(functions.findIndex((each) => each.function === plainName(name)) + 1, 0, ...counted.functions);
+    return "";
+  } catch (error) {
+    if (!error.status) throw error;
+    return error.message;
+  }
+}
+
 async function load(turn) {
   const counted = await call({ op: "count" });
+  const tenantProblem = await addTenantCounts(view.name, counted.functions);
   if (turn !== view.turn) return;
-  Object.assign(view, { functions: counted.functions, source: counted.source, readAt: Date.now() });
+  Object.assign(view, { functions: counted.functions, tenantProblem, source: counted.source, readAt: Date.now() });
   completeUrl();
   showCounts(counted);
   await loadJobs(turn);
@@ -178,6 +195,7 @@ function navigate() {
   const [token, name = "", jobState = ""] = location.hash.slice(1).split("/");
   Object.assign(view, { hash: location.hash, token, name: decodeName(name), state: jobState, cursors: [""] });
   closeDialog();
+  $("#tenant input").value = tenantOf(view.name);
   fill($("#done"));
   showNoJobs(
     view.functions.find((each) => each.function === view.name),
@@ -186,7 +204,14 @@ function navigate() {
   refresh();
 }
 
+// An empty field shows all tenants again.
+function chooseTenant(event) {
+  event.preventDefault();
+  if (view.name) location.hash = link(withTenant(plainName(view.name), $("#tenant input").value), view.state);
+}
+
 addEventListener("DOMContentLoaded", () => {
+  $("#tenant").onsubmit = chooseTenant;
   $("#refresh").onclick = refreshRows;
   addEventListener("hashchange", navigate);
   document.addEventListener("visibilitychange", () => document.hidden || refresh());

@@ -50,7 +50,7 @@ async function searchJobs(query) {
     const found = await searchFunction(name, query);
     if (found.length > 0 || query.turn !== searchTurn) return found;
   }
-  return jobList.jobs.filter(query.matches); // `find` does not look at the jobs of a version or an alias
+  return jobList.jobs.filter(query.matches); // `find` does not look at the jobs of a version, an alias or another tenant
 }
 
 async function search(field) {
@@ -62,7 +62,7 @@ async function search(field) {
   try {
     const [first, ...others] = await searchJobs(query);
     if (query.turn !== searchTurn) return;
-    if (!first) return say(`No job has the ID or the unique key "${visible(query.trimmed)}". Jobs that have succeeded are not stored.`, "bad");
+    if (!first) return say(`No job has the ID or the unique key "${visible(query.trimmed)}". Jobs that have succeeded are not stored. To find a tenant's key, show that tenant first.`, "bad");
     await openJob(first.id, others);
     say("");
     if (field.value === text) field.value = "";

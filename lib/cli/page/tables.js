@@ -11,8 +11,10 @@ function countClass(tab, n) {
   return { retrying: "warn", failed: "bad" }[tab];
 }
 
+// A tenant counts as paused while its function is, so its own pause is unknown then, and it has no button.
 function countsRow(counts, now) {
   const name = counts.function;
+  const followsFunction = name.includes("@") && view.functions.some((each) => each.function === plainName(name) && each.paused);
   const cell = (tab) => labelled(capital(tab), el("a", { href: link(name, tab), className: countClass(tab, counts[tab]) }, number(counts[tab])));
   return el(
     "tr",
@@ -20,7 +22,7 @@ function countsRow(counts, now) {
     td(el("a", { href: link(name, ""), className: "mono" }, visible(name)), counts.paused && el("span", { className: "warn" }, "paused")),
     STATES.map(cell),
     labelled("Oldest due", counts.oldest_due_ms ? span(now - counts.oldest_due_ms) : "–"),
-    td(pauseButton(counts)),
+    td(!followsFunction && pauseButton(counts)),
   );
 }
 
@@ -93,11 +95,16 @@ function payloadPreview(job) {
 
 const jobLink = (job) => button(shortId(job), () => openJob(job.id), { className: "plain", title: job.id });
 
-function jobRow(job, now) {
+const tenantCell = (job) => el("td", { className: "key" }, job.tenant && el("a", { href: link(withTenant(job.function, job.tenant), job.state) }, visible(job.tenant)));
+
+// `columns` says which of the optional columns the list has.
+function jobRow(job, now, columns) {
   const time = job.due_ms ?? job.failed_ms;
   return keyed_tr(
     job.id,
     td(jobLink(job)),
+    columns.hasTenant && tenantCell(job),
+    columns.hasOrderKey && el("td", { className: "key" }, orderKey(job)),
     el("td", { title: `${instant(time)} UTC` }, relative(time, now)),
     labelled("Attempts", job.attempts),
     el("td", { className: "cut" }, payloadPreview(job)),
@@ -129,6 +136,8 @@ function turnPage(cursors) {
 
 function showJobs(counts, page) {
   const jobs = chooseRows(page.jobs);
+  const columns = { hasTenant: jobs.some((job) => job.tenant), hasOrderKey: jobs.some(orderKey) };
+  const optional = [columns.hasTenant && "Tenant", columns.hasOrderKey && "Order key"].filter(Boolean);
   showTabs(counts);
   fill(
     $("#pager"),
@@ -139,8 +148,8 @@ function showJobs(counts, page) {
   fill($("#bulk"), bulkButtons(counts, view.state));
   fill(
     $("#jobs"),
-    jobs.length > 0 && headings("ID", view.state === "failed" ? "Failed" : "Due", "Attempts", "Payload", "Last error", ""),
-    jobs.map((job) => jobRow(job, page.now_ms)),
+    jobs.length > 0 && headings("ID", ...optional, view.state === "failed" ? "Failed" : "Due", "Attempts", "Payload", "Last error", ""),
+    jobs.map((job) => jobRow(job, page.now_ms, columns)),
   );
 }
 

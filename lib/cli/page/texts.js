@@ -4,8 +4,11 @@ const number = (n) => n.toLocaleString("en");
 const capital = (word) => word[0].toUpperCase() + word.slice(1);
 const relative = (ms, now) => (ms > now ? `in ${span(ms - now)}` : `${span(now - ms)} ago`);
 const link = (name, tab) => `#${view.token}/${enc(name)}/${tab}`;
+const plainName = (name) => name.split("@")[0];
+const tenantOf = (name) => name.slice(plainName(name).length + 1);
+const withTenant = (name, tenant) => (tenant ? `${name}@${tenant}` : name);
 const shortId = (job) => job.id.slice(0, 8);
-const jobName = (job) => `job ${shortId(job)} of ${visible(job.function)}`;
+const jobName = (job) => `job ${shortId(job)} of ${visible(withTenant(job.function, job.tenant))}`;
 const headings = (...texts) => tr(texts.map((text) => el("th", { scope: "col" }, text)));
 
 // Invisible characters are spelled out, because some of them reorder the text around them.
@@ -14,6 +17,7 @@ const visible = (text) => text.replace(/(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu, (
 // A member that is not UTF-8 arrives as NAME_base64.
 const memberText = (job, name) => (name in job ? visible(job[name].replaceAll("\r\n", "\n")) : `(base64) ${job[`${name}_base64`]}`);
 const memberBytes = (job, name) => (name in job ? utf8(job[name]) : Uint8Array.from(atob(job[`${name}_base64`]), (c) => c.charCodeAt(0)));
+const orderKey = (job) => (job.order_key || job.order_key_base64 ? memberText(job, "order_key") : ""); // a program of release 0.9 sends neither
 const lastError = (job) => [memberText(job, "error_type"), memberText(job, "error_message")].filter(Boolean).join(": ");
 
 // A stack trace has its cause in the first line, or in Python in the last.

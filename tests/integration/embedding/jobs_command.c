@@ -2,7 +2,7 @@
  * With no workers, a poll loop drives it. It prints "ran PAYLOAD" for each job of `mail` that succeeds, and obeys these
  * lines on standard input, printing "ok" or the error after each:
  *
- *     send FUNCTION COUNT DELAY_MS KEY PAYLOAD   KEY and PAYLOAD are hexadecimal, or - for none
+ *     send FUNCTION COUNT DELAY_MS KEY PAYLOAD TENANT ORDER_KEY   the last four are hexadecimal, or - for none
  *     set NAME VALUE | outbox PATH | register NAME | ledger | listen | chdir | fork | start */
 #include <lambdainvoke/lambdainvoke.h>
 #include <lambdainvoke/postgres.h>
@@ -91,6 +91,8 @@ static li_status send_jobs(li_error *err)
     options.delay_ms = strtoull(strtok(NULL, " "), NULL, 10);
     options.unique_key = next_bytes();
     payload = next_bytes();
+    options.tenant = next_bytes();
+    options.order_key = next_bytes();
     for (int i = 1; i <= n && status == LI_OK; i++) {
         char order[60];
         li_slice own = payload;

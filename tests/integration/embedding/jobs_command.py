@@ -21,6 +21,7 @@ from serve import skip_part
 NOBODY = 65534
 UNKNOWN_ID = "00000000-0000-4000-8000-000000000000"
 HOSTILE = "\x1b[2J\nState       forged\r\u202e\x9b\x7f"
+LONG_TENANT = "a: b@c/".ljust(256, "x")
 setUpModule = build_program
 
 
@@ -159,6 +160,82 @@ class WithWorkers(QueueCase):
         if not self.is_running:
             self.launch("listen", "start")
         wait_until("a second attempt", lambda: self.attempts() == [2])
+
+    def test_a_tenant_is_counted_listed_paused_and_chosen_by_key(self) -> None:
+        name = f"mail@{LONG_TENANT}"
+        program = self.program if self.is_running else self.launch("listen", "start")
+        program.send(name, n=4, delay_ms=HOUR_MS)
+        program.send(name, b"long", key=b"k", delay_ms=HOUR_MS)
+        program.send("mail@b", b"short", key=b"k", delay_ms=HOUR_MS)
+        program = self.restart_paused(program, name)
+        if not self.is_running:
+            program.stop()
+
+        counted = [self.counts(each) for each in (name, "mail@b", "mail@nobody", "mail")]
+        self.assertEqual([(row["scheduled"], row["paused"]) for row in counted], [(5, True), (1, False), (0, False), (9, False)])
+        self.assertIn(f"\n{name} ", self.jobs("--function", name))
+        for function, expected in (name, [LONG_TENANT] * 5), ("mail", [""] * 3 + [LONG_TENANT] * 5 + ["b"]):
+            pages = [self.json("list", "--function", function, "--limit", "2")]
+            while pages[-1]["cursor"]:
+                pages.append(self.json("list", "--function", function, "--limit", "2", "--cursor", pages[-1]["cursor"]))
+            self.assertEqual(sorted(job["tenant"] for page in pages for job in page["jobs"]), expected)
+        self.assertRegex(self.jobs("list", "--function", "mail@b"), r"FUNCTION  TENANT  STATE .*\n\S+  mail      b       scheduled ")
+        self.assertIn(f"\nTenant      {LONG_TENANT}\n", self.jobs("show", "--function", name, "--key", "k"))
+        self.jobs("show", "--function", "mail", "--key", "k", status=1)
+        self.assertIn("no function mial", self.jobs("list", "--function", "mial@b", status=1))
+        self.assertEqual(self.jobs("list", "--function", "mail@nobody"), "No jobs.\n")
+        for wrong in "mail@", "mail@a,b", name + "x":
+            self.assertIn("tenant", self.jobs("pause", wrong, status=1))
+
+        self.assertIn("cancelled", self.jobs("cancel", "--function", "mail@b", "--key", "k"))
+        self.assertIn("is due now", self.jobs("run-now", "--function", name, "--key", "k"))
+        self.assertEqual(self.jobs("run-now", "--all", "--function", name, "--state", "scheduled"), f"{name}: 4 jobs are due now\n")
+        self.assertEqual((self.counts(name)["due"], self.counts("mail")["scheduled"]), (5, 3))
+        self.assertEqual(self.jobs("resume", name), f"{name} resumed\n")
+        if not self.is_running:
+            program = self.launch("listen", "start")
+        wait_until("they have run", lambda: program.ask("listen") and len(program.ran) == 5)
+
+    def test_failed_jobs_are_retried_and_discarded_by_tenant(self) -> None:
+        self.jobs("discard", "--all")
+        program = self.program if self.is_running else self.launch("listen", "start")
+        for number, tenant in enumerate(["a", "a", "b", LONG_TENANT, "c", "d"]):
+            self.fail_invoice(program, str(number).encode(), b"k", f"invoice@{tenant}")
+        program = self.restart_paused(program, "invoice")
+        if not self.is_running:
+            program.stop()
+        self.assertRegex(self.command("failed", "list", self.where, "--function", "invoice@b"), r"^\S+\t\S+\tinvoice@b\t.*\n$")
+        self.assertEqual(self.command("failed", "list", self.where, "--function", "invoice").count("\n"), 6)
+        self.assertEqual(self.jobs("discard", "--all", "--function", "invoice@d").count("discarded"), 1)
+        self.assertRegex(self.jobs("retry", "--all", "--function", f"invoice@{LONG_TENANT}"), r"^\S+ queued again as \S+\n$")
+        self.assertEqual(self.jobs("retry", "--all", status=1).count("queued again"), 3)
+        jobs = self.json("list", "--function", "invoice")["jobs"]
+        self.assertEqual(
+            sorted((job["payload"], job["tenant"], job["state"]) for job in jobs),
+            [("0", "a", "failed"), ("1", "a", "due"), ("2", "b", "due"), ("3", LONG_TENANT, "due"), ("4", "c", "due")],
+        )
+
+    def test_a_job_names_the_one_that_it_waits_for_and_a_retry_is_last(self) -> None:
+        self.jobs("discard", "--all")
+        program = self.program if self.is_running else self.launch("listen", "start")
+        self.fail_invoice(program, b"failed", name="invoice@a", order_key=HOSTILE.encode())
+        program.send("invoice@a", b"first", delay_ms=HOUR_MS, order_key=HOSTILE.encode())
+        program.send("webhook", delay_ms=HOUR_MS, order_key=b"\xfe")
+        if not self.is_running:
+            program.stop()
+        (first,) = self.ids("invoice@a", "scheduled")
+        retried = re.fullmatch(r"\S+ queued again as (\S+), and is now last in its order key\n", self.jobs("retry", "--all"))[1]
+        job = self.json("show", retried)["job"]
+        self.assertEqual((job["state"], job["tenant"], job["order_key"], job["waits_for"]), ("scheduled", "a", HOSTILE, first))
+        self.assertIn(f"\nWaits for   {first}\n", self.jobs("show", retried))
+        self.assertNotIn("Waits for", self.jobs("show", first))
+        self.assertRegex(self.jobs("list", "--function", "webhook"), r"ORDER KEY .*\n\S+  webhook   \(binary\)   scheduled .*\n\S+  webhook   - +retrying")
+        for words in ["list"], ["list", "--json"], ["show", retried]:
+            self.assertNotRegex(self.jobs(*words), "[\0\x1b\r\u202e\x9b\x7f]|\nState +forged")
+        self.jobs("cancel", first)
+        if not self.is_running:
+            self.launch("listen", "start")
+        self.await_count("invoice@a", "failed", 1)
 
     def attempts(self) -> list[int]:
         return [job["attempts"] for job in self.json("list", "--state", "retrying")["jobs"]]

@@ -91,6 +91,15 @@ class Page(QueueCase):
         self.await_count("webhook", "retrying", 12)
         self.browse("jobs_page.mjs", kill=program.kill)
 
+    def test_tenants_and_order_keys(self) -> None:
+        program = self.launch("listen", "start")
+        program.send("mail@" + "a: b@c/".ljust(256, "x"), n=120, delay_ms=HOUR_MS)
+        program.send("mail@other", key=b"k", delay_ms=HOUR_MS)
+        for tenant in "acme", "other":
+            self.fail_invoice(program, name=f"invoice@{tenant}", order_key=b"<img src=x>")
+        program.send("invoice@acme", b"first", delay_ms=HOUR_MS, order_key=b"<img src=x>")
+        self.browse("jobs_page_tenants.mjs", counts=self.counts)
+
     def test_while_the_queue_changes(self) -> None:
         programs = [self.launch_with_outbox("ledger", "start")]
         self.sql("WITH RECURSIVE n(i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 60) "

@@ -51,8 +51,12 @@ class Program:
         for line in lines:
             assert (reply := self.ask(line)) == "ok", reply
 
-    def send(self, function: str, payload: bytes = b"", n: int = 1, delay_ms: int = 0, key: bytes = b"") -> None:
-        self.tell(f"send {function} {n} {delay_ms} {key.hex() or '-'} {payload.hex() or '-'}")
+    def send(
+        self, name: str, payload: bytes = b"", n: int = 1, delay_ms: int = 0, key: bytes = b"", order_key: bytes = b""
+    ) -> None:
+        function, _, tenant = name.partition("@")
+        texts = " ".join(text.hex() or "-" for text in (key, payload, tenant.encode(), order_key))
+        self.tell(f"send {function} {n} {delay_ms} {texts}")
 
     def stop(self) -> None:
         self.process.communicate()
@@ -104,9 +108,9 @@ class QueueCase(unittest.TestCase):
     def await_count(self, function: str, state: str, n: int) -> None:
         wait_until(f"{function} has {n} {state} jobs", lambda: self.counts(function)[state] == n)
 
-    def fail_invoice(self, program: Program, payload: bytes = b"", key: bytes = b"") -> None:
+    def fail_invoice(self, program: Program, payload: bytes = b"", key: bytes = b"", name: str = "invoice", order_key: bytes = b"") -> None:
         """Sends a job, and waits until it has failed and has left the queue."""
         n_failed = self.counts("invoice")["failed"]
-        program.send("invoice", payload, key=key)
+        program.send(name, payload, key=key, order_key=order_key)
         self.await_count("invoice", "failed", n_failed + 1)
         self.await_count("invoice", "running", 0)
