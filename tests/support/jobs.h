@@ -15,6 +15,8 @@ static li_error why;
 /* Sets the queue and the store. NULL: the engine is in memory, and is never restarted. */
 static void (*open_storage)(li_engine_options *options);
 
+static int is_job_queue; /* the next engine is opened with li_jobs_open */
+
 static inline void open_engine(void)
 {
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
@@ -22,7 +24,10 @@ static inline void open_engine(void)
     options.clock = w.clock;
     if (open_storage)
         open_storage(&options);
-    ck_assert_msg(li_engine_new(&w.engine, &options, &why) == LI_OK, "%s", why.text);
+    if (is_job_queue)
+        ck_assert_msg(li_jobs_open(&w.engine, NULL, NULL, NULL, &options, &why) == LI_OK, "%s", why.text);
+    else
+        ck_assert_msg(li_engine_new(&w.engine, &options, &why) == LI_OK, "%s", why.text);
     ck_assert_int_eq(li_config_set(w.engine, "failed.events", 1000, &why), LI_OK);
     add_function(w.engine, "scripted", scripted, &w.script);
 }
@@ -35,6 +40,7 @@ static inline void set_up_jobs(void)
     li_clock_virtual_options long_ago = LI_CLOCK_VIRTUAL_OPTIONS_INIT;
 
     why = fresh;
+    is_job_queue = 0;
     memset(&w, 0, sizeof w);
     long_ago.wall_ms = UINT64_C(946684800000);
     ck_assert_int_eq(li_clock_virtual_new(NULL, &long_ago, &w.clock), LI_OK);

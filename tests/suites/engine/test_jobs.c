@@ -4,8 +4,10 @@
 
 #include "support/job_cases.h"
 #include "support/follower_cases.h"
+#include "support/order_cases.h"
 #include "support/pacing_cases.h"
 #include "support/record_cases.h"
+#include "support/tenant_cases.h"
 #include "support/threaded_cases.h"
 
 START_TEST(test_without_a_limit_an_event_is_retried_until_it_succeeds)
@@ -487,6 +489,8 @@ Suite *suite_jobs(void)
     tcase_add_test(tcase, test_a_job_is_found_by_its_unique_key);
     add_operation_cases(tcase);
     add_pacing_cases(tcase);
+    add_tenant_cases(tcase);
+    add_order_cases(tcase);
     add_follower_cases(tcase);
     add_record_cases(tcase);
     add_threaded_cases(tcase);

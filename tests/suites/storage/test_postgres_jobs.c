@@ -5,8 +5,10 @@
 
 #include "support/postgres.h"
 #include "support/follower_cases.h"
+#include "support/order_cases.h"
 #include "support/pacing_cases.h"
 #include "support/record_cases.h"
+#include "support/tenant_cases.h"
 #include "support/threaded_cases.h"
 #include "support/wait.h"
 
@@ -254,6 +256,8 @@ Suite *suite_postgres_jobs(void)
     add_job_cases(tcase);
     add_operation_cases(tcase);
     add_pacing_cases(tcase);
+    add_tenant_cases(tcase);
+    add_order_cases(tcase);
     add_follower_cases(tcase);
     add_record_cases(tcase);
     add_resolved_cases(tcase);

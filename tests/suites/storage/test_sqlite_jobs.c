@@ -9,8 +9,10 @@
 
 #include "support/place.h"
 #include "support/follower_cases.h"
+#include "support/order_cases.h"
 #include "support/pacing_cases.h"
 #include "support/record_cases.h"
+#include "support/tenant_cases.h"
 #include "support/threaded_cases.h"
 #include "support/wait.h"
 
@@ -235,6 +237,8 @@ Suite *suite_sqlite_jobs(void)
     add_job_cases(tcase);
     add_operation_cases(tcase);
     add_pacing_cases(tcase);
+    add_tenant_cases(tcase);
+    add_order_cases(tcase);
     add_follower_cases(tcase);
     add_record_cases(tcase);
     add_resolved_cases(tcase);
