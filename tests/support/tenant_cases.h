@@ -175,7 +175,9 @@ START_TEST(test_a_unique_key_belongs_to_one_tenant)
     li_id first;
 
     become_job_queue();
+    DONE(li_function_pause(w.engine, "scripted", LI_Z, &why));
     first = submit_unique("scripted@a", "k");
+    advance_s(&w, 1); /* a restart at the same moment would repeat the IDs */
     restart_work();
     ck_assert(is_same(first, submit_unique("scripted@a", "k")));
     ck_assert(!is_same(first, submit_unique("scripted@b", "k")));
@@ -231,7 +233,8 @@ START_TEST(test_tenants_take_turns_and_keep_their_limit_in_poll_mode)
         DONE(li_next(w.engine, "polled", LI_Z, 0, &taken[i]));
         ck_assert_str_eq(li_invocation_get_tenant(taken[i]), i == 1 ? "b" : "a");
     }
-    ck_assert_int_ne(li_next(w.engine, "polled", LI_Z, 0, &none), LI_OK);
+    DONE(li_next(w.engine, "polled", LI_Z, 0, &none));
+    ck_assert_ptr_null(none);
     for (int i = 0; i < 3; i++)
         DONE(li_respond(taken[i], "1", 1));
     run_due();
