@@ -239,7 +239,8 @@ static li_status set_tenant_option(li_engine *engine, const char *name, lii_opti
 
     if (status == LI_OK && option->which < LII_OPTION_TENANT_CONCURRENCY)
         status = lii_error(err, LI_E_INVALID, LI_DETAIL_TENANT, "function",
-                           "a tenant has only a concurrency limit and a rate; set this option for %s", option->function);
+                           "a tenant has only a concurrency limit and a rate; set this option for %s",
+                           option->function);
     if (status == LI_OK)
         status = lii_options_declare(engine, option, 1, NULL, err);
     return lii_function_note_wiring(engine, option->function, status);

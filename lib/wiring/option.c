@@ -6,13 +6,20 @@
 #include "wiring/wiring.h"
 
 const char *const lii_option_names[LII_OPTION_COUNT] = {
-    [LI_OPTION_TIMEOUT_MS] = "timeout",    [LI_OPTION_CONCURRENCY] = "concurrency",
-    [LI_OPTION_RECURSION] = "recursion",   [LI_OPTION_DEAD_LETTER] = "dead_letter",
-    [LI_OPTION_RETRIES] = "retries",       [LI_OPTION_MAX_AGE_S] = "max_age",
-    [LI_OPTION_ON_SUCCESS] = "on_success", [LI_OPTION_ON_FAILURE] = "on_failure",
-    [LII_OPTION_BACKOFF] = "backoff",      [LII_OPTION_JITTER] = "jitter",
-    [LII_OPTION_VARIABLE] = "variable",    [LII_OPTION_RATE] = "rate",
-    [LII_OPTION_TENANT_CONCURRENCY] = "tenant_concurrency", [LII_OPTION_TENANT_RATE] = "tenant_rate",
+    [LI_OPTION_TIMEOUT_MS] = "timeout",
+    [LI_OPTION_CONCURRENCY] = "concurrency",
+    [LI_OPTION_RECURSION] = "recursion",
+    [LI_OPTION_DEAD_LETTER] = "dead_letter",
+    [LI_OPTION_RETRIES] = "retries",
+    [LI_OPTION_MAX_AGE_S] = "max_age",
+    [LI_OPTION_ON_SUCCESS] = "on_success",
+    [LI_OPTION_ON_FAILURE] = "on_failure",
+    [LII_OPTION_BACKOFF] = "backoff",
+    [LII_OPTION_JITTER] = "jitter",
+    [LII_OPTION_VARIABLE] = "variable",
+    [LII_OPTION_RATE] = "rate",
+    [LII_OPTION_TENANT_CONCURRENCY] = "tenant_concurrency",
+    [LII_OPTION_TENANT_RATE] = "tenant_rate",
 };
 
 static int is_of_event_config(int32_t which)
@@ -283,7 +290,8 @@ li_status lii_option_write(li_engine *engine, const lii_option *option, li_error
     else if (option->which == LII_OPTION_RATE)
         status = lii_rate_put(engine, option->function, option->number, (uint64_t)option->cap, err);
     else if (option->which == LII_OPTION_TENANT_RATE)
-        status = lii_tenant_rate_put(engine, option->function, option->variable, option->number, (uint64_t)option->cap, err);
+        status =
+            lii_tenant_rate_put(engine, option->function, option->variable, option->number, (uint64_t)option->cap, err);
     else if (option->which == LII_OPTION_TENANT_CONCURRENCY)
         status = lii_tenant_limit_put(engine, option->function, option->variable, option->number, err);
     else

@@ -8,7 +8,7 @@
 #include "support/operation_cases.h"
 
 static struct {
-    char starts[4000]; /* each as PAYLOAD@SECOND and a space */
+    char starts[4000];              /* each as PAYLOAD@SECOND and a space */
     char tenant[LI_TENANT_MAX + 1]; /* of the last */
     int n_starts;
     int has_snoozed;

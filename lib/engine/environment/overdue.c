@@ -51,8 +51,8 @@ void lii_overdue_end_locked(li_invocation *inv)
 static void log_overdue(const li_function *function, const char *id, uint64_t timeout_ns)
 {
     lii_log(function->engine->logger, LI_LOG_WARN,
-            "%s %s: the handler has outlasted its timeout of %llu ms; its attempt lasts until it returns", function->name,
-            id, (unsigned long long)(timeout_ns / LI_MS_NS));
+            "%s %s: the handler has outlasted its timeout of %llu ms; its attempt lasts until it returns",
+            function->name, id, (unsigned long long)(timeout_ns / LI_MS_NS));
 }
 
 void lii_overdue_report(li_invocation *inv)

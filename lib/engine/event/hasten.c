@@ -128,7 +128,8 @@ static li_status hasten_function(li_engine *engine, const char *name, int32_t st
     lanes.function = lii_jobs_function(engine, parts.function);
     lanes.tenant = parts.tenant;
     while (status == LI_OK && lii_lane_walk_next(&lanes))
-        status = lii_hasten_lane(engine, lanes.at.lane, lanes.at.number, &(lii_hasten_choice){ .state = state }, n, err);
+        status =
+            lii_hasten_lane(engine, lanes.at.lane, lanes.at.number, &(lii_hasten_choice){ .state = state }, n, err);
     lii_lane_ref_close(&lanes.at);
     return lanes.status == LI_OK ? status : lii_failed(err, lanes.status);
 }

@@ -409,7 +409,8 @@ static li_status find_holder(li_engine *engine, const char *name, const lii_jobs
         return LI_E_NOTSUP;
     lanes.function = lii_jobs_function(engine, parts->function);
     while (!is_found && lii_lane_walk_next(&lanes))
-        is_found = lii_slice_is(qualified, lanes.at.lane->name) && lii_unique_key_find(engine, lanes.at.number, key, id);
+        is_found = lii_slice_is(qualified, lanes.at.lane->name) &&
+                   lii_unique_key_find(engine, lanes.at.number, key, id);
     lii_lane_ref_close(&lanes.at);
     return is_found ? LI_OK : LI_E_NOT_FOUND;
 }

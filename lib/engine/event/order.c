@@ -469,8 +469,8 @@ li_status lii_order_restore_lane(li_engine *engine, uint32_t number)
 
         do {
             listing.n = 0;
-            status = ops->list(engine->queue, number, states[i], now_ms, &cursor, LI_EVENT_PAGE, restore_entry,
-                               &listing);
+            status =
+                ops->list(engine->queue, number, states[i], now_ms, &cursor, LI_EVENT_PAGE, restore_entry, &listing);
             if (status != LI_OK || listing.status != LI_OK)
                 return status != LI_OK ? status : listing.status;
         } while (listing.n == LI_EVENT_PAGE);

@@ -81,7 +81,8 @@ void lii_tenant_lane_remove_locked(lii_tenant_lane *tenant_lane);
 void lii_tenant_charge_locked(lii_tenant *tenant, uint64_t took_ns);
 /* When the lane next has a job that no setting of a tenant holds back; UINT64_MAX: never. The caller holds no lock. */
 uint64_t lii_lane_next_due(lii_lane *lane);
-uint64_t lii_lane_confirm_due(lii_lane *lane); /* the same, but it asks the queue whether a tenant's due job is still there */
+uint64_t lii_lane_confirm_due(
+    lii_lane *lane); /* the same, but it asks the queue whether a tenant's due job is still there */
 /* Leases up to max due jobs, and sets batch->n. A batch with a claim keeps to the limits that a shared queue checks. */
 li_status lii_lane_take(lii_batch *batch, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases);
 
@@ -97,7 +98,7 @@ void lii_tenant_await_slot_locked(lii_tenant *tenant);
 /* Gets a slot and a start of the rate for a leased job, and the same for its function's rate. Returns 0 if one is
  * refused. Otherwise *tenant is the holder of the slot, or NULL in a lane without tenants. */
 int lii_job_admit(lii_lane *lane, const li_lease *lease, lii_counted_start *counted, lii_tenant **tenant);
-void lii_tenant_leave(lii_tenant *tenant);                     /* frees the slot of a job that does not start after all */
+void lii_tenant_leave(lii_tenant *tenant); /* frees the slot of a job that does not start after all */
 void lii_tenant_begin_attempt(li_invocation *inv, lii_tenant *tenant); /* the invocation takes over the slot */
 void lii_tenant_end_attempt(li_invocation *inv, uint64_t took_ns);
 void lii_tenant_end_handler_locked(li_invocation *inv); /* it has outlasted its attempt */
@@ -113,8 +114,9 @@ uint64_t lii_tenant_starts_end_ms_locked(const lii_tenant *tenant); /* when its 
 /* Removes the rows of tenants whose is_writing the caller has set, and clears that. The caller holds no lock. */
 enum { LII_TENANT_ROWS = 64 };
 void lii_tenants_remove_starts(li_engine *engine, lii_tenant *const *tenants, size_t n);
-li_status lii_tenant_restore_starts(li_function *function, li_slice id, lii_json_value row); /* while the engine opens */
-void lii_tenants_store_starts(li_engine *engine);                                          /* when the engine is freed */
+li_status lii_tenant_restore_starts(li_function *function, li_slice id,
+                                    lii_json_value row); /* while the engine opens */
+void lii_tenants_store_starts(li_engine *engine);        /* when the engine is freed */
 
 /* ---- walk.c */
 
@@ -143,7 +145,7 @@ typedef struct lii_lane_walk {
     int32_t state;         /* it may leave out lanes without a job in this state; 0: any */
     int is_local;          /* it does not ask a shared queue for the lanes of tenants that this engine has not opened */
     int skips_tenants;
-    uint64_t position;     /* of the last tenant's lane; set it to N - 1 and has_ended_plain to begin at N */
+    uint64_t position; /* of the last tenant's lane; set it to N - 1 and has_ended_plain to begin at N */
     int has_ended_plain;
     lii_lane_ref at;
     li_status status;

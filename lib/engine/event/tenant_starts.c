@@ -118,7 +118,8 @@ li_status lii_tenant_prepare_start_locked(lii_tenant *tenant)
         if (owner->is_writing)
             pthread_cond_wait(&engine->changed, &engine->lock);
         else
-            status = store_ahead_locked(owner, owner == tenant ? lii_rate_count_ahead(rules.starts, rules.period_ms) : 1);
+            status =
+                store_ahead_locked(owner, owner == tenant ? lii_rate_count_ahead(rules.starts, rules.period_ms) : 1);
     }
     return status;
 }

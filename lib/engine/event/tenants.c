@@ -328,8 +328,8 @@ void lii_tenants_free(li_engine *engine)
 static li_status make_room_for_number_locked(li_engine *engine, uint32_t number)
 {
     lii_tenants_state *all = &engine->locked.tenants;
-    lii_lane_number *numbers = lii_grow(&engine->allocator, all->numbers, &all->n_numbers, (size_t)number + 1,
-                                        sizeof *numbers);
+    lii_lane_number *numbers =
+        lii_grow(&engine->allocator, all->numbers, &all->n_numbers, (size_t)number + 1, sizeof *numbers);
 
     if (!numbers)
         return LI_E_NOMEM;
