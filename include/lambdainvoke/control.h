@@ -40,7 +40,8 @@ LI_API li_status li_event_get(li_engine *engine, const li_id *id, li_event_info 
 enum { LI_EVENT_PAGE = 1000 }; /* events that one call of li_event_each gives at most */
 
 /* Events of a function that wait or run: its qualifiers in order, and of each in the order of (due, acceptance).
- *   name, qualifier  any form of INV-120; with a qualifier only the events that were sent to it
+ *   name, qualifier  any form of INV-120; with a qualifier only the events that were sent to it. The jobs of tenants come last,
+ *                    and NAME@TENANT gives only those of one
  *   skip, max        a page: so many are passed over, at most so many are given, and at most LI_EVENT_PAGE
  *   each             may call the engine; info is borrowed for the call
  * Errors: LI_E_NOT_FOUND function; LI_E_NOTSUP the queue cannot list; LI_E_NOMEM. Nothing was given then.
@@ -81,7 +82,7 @@ typedef int32_t (*li_failed_event_visitor)(void *user, const li_failed_event *ev
  * If you set failed.events or failed.bytes, the oldest are discarded with a warning when there are up to a tenth more. If the store cannot be
  * written, the event stays leased until it can; after a shutdown it runs again. An event is listed before it leaves the queue, so after a crash a
  * listed event may run once more. Cancelled and purged events have not failed, and durable executions have a list of their own (durable.h).
- *   name  a function's name without a qualifier; NULL: all functions
+ *   name  a function's name without a qualifier, or NAME@TENANT; NULL: all functions
  *   each  may call the engine, for example to redrive or discard the event
  * Errors: LI_E_VALIDATION name; LI_E_NOMEM; those of the store. The events that can be read are listed even then.
  * Threads: any, also inside a handler; it waits for the store. */
@@ -94,10 +95,10 @@ LI_API li_status li_event_discard(li_engine *engine, const li_id *id, li_error *
 
 /* Send a failed event again, as a new event with its own request ID, age and retries. An event can be redriven once.
  *
- * An event that li_event_each_failed lists leaves that list, and keeps its unique key. To redrive many events, use li_jobs_retry_all,
- * which keeps their order.
+ * An event that li_event_each_failed lists leaves that list, and keeps its tenant and its keys. It comes last in its order key.
+ * To redrive many events, use li_jobs_retry_all, which keeps their order.
  * Without failed.events, the engine keeps only the payloads of the newest failed events, in memory, up to the
- * setting outcomes.payload_bytes and for as long as it remembers their outcomes.
+ * setting outcomes.payload_bytes and for as long as it remembers their outcomes. It keeps none of a job with an order key.
  *   new_id  out, may be NULL
  * Errors: LI_E_NOT_FOUND the event is unknown or forgotten, or the function is gone; LI_E_STATE the event waits, runs or has succeeded, or its
  *         payload is not kept (detail says which); LI_E_CONFLICT a pending event has its unique key; those of li_invoke_event. Nothing has
@@ -110,14 +111,15 @@ LI_API li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new
  * limit end, and the others start in order. Pausing twice is pausing once. A removed function is not paused any more.
  * The function's event source mappings start no batch either, so their messages and records wait in their sources.
  * A function of li_consume starts no records while it is paused. Its pause is for this process, and is not stored.
- *   name  name or unqualified ARN
- * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION qualified name. Threads: any, also inside a handler. */
+ *   name  name or unqualified ARN. NAME@TENANT pauses only that tenant's jobs in a job queue, apart from the function's pause
+ * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION qualified name, or NAME@*. Threads: any, also inside a handler. */
 LI_API li_status li_function_pause(li_engine *engine, const char *name, size_t name_len, li_error *err);
 LI_API li_status li_function_resume(li_engine *engine, const char *name, size_t name_len, li_error *err);
 
 /* End all waiting events of a function, or of one qualifier of it: dropped, reason LI_DROP_PURGED, no destination is told.
  * Those that run go on. What is accepted meanwhile may be among them.
- *   name      any form of INV-120      n_purged  out, may be NULL
+ *   name      any form of INV-120, or NAME@TENANT for the jobs of one tenant
+ *   n_purged  out, may be NULL
  * Errors: LI_E_NOT_FOUND; LI_E_NOMEM some may be purged already; LI_E_UNKNOWN as for li_event_cancel, and the rest still wait.
  * Threads: any, also inside a handler. Spec: REL-2. */
 LI_API li_status li_function_purge(li_engine *engine, const char *name, size_t name_len, const char *qualifier,

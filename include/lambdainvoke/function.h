@@ -183,7 +183,7 @@ LI_API li_status li_function_get_annotations(li_engine *engine, const char *name
 /* Set a function's reserved concurrency to n >= 0, or remove it with LI_UNRESERVED. It is kept, so a program declares its
  * limit with li_function_set_option. At 0, the events of a stored engine or a job queue wait, and those of other engines fail.
  * In a job queue, n is only a limit, and reserves nothing. It is at most 10000, or limits.account_concurrency if that is more.
- *   name  name or unqualified ARN
+ *   name  name or unqualified ARN. In a job queue, also NAME@* or NAME@TENANT (jobs.h)
  * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION qualified name, n is too large, or the unreserved pool would fall under its minimum.
  * Threads: any. Spec: INV-302..304. */
 LI_API li_status li_function_set_concurrency(li_engine *engine, const char *name, size_t name_len, int64_t n,

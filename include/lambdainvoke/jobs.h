@@ -10,7 +10,15 @@
  *     async.backoff_max_ms   86400000  up to one day
  *     async.jitter_percent   20
  *     limits.timeout_max_ms  86400000  a timeout may be up to one day
- *     poll.registered_only   1         li_next skips functions that only others register */
+ *     poll.registered_only   1         li_next skips functions that only others register
+ *
+ * Any job may have a tenant, from options.tenant or from the name NAME[:QUALIFIER]@TENANT. A handler's sends inherit its
+ * tenant. A free worker serves the function's tenant that has recently used the least handler time, and the jobs without
+ * a tenant count as one. A limit or a rate of NAME@* applies to each tenant, unless NAME@TENANT has its own.
+ *
+ * Jobs with one options.order_key start one at a time, in the order of their commits. The next starts when the previous
+ * one has succeeded, was cancelled or has failed for good. A handler that has timed out holds the key until it returns or
+ * responds. All keys of a job belong to its function, qualifier and tenant. The guide tenants-and-order.md teaches both. */
 #ifndef LAMBDAINVOKE_JOBS_H
 #define LAMBDAINVOKE_JOBS_H
 
@@ -64,9 +72,11 @@ LI_API li_status li_jobs_set_priority(li_engine *engine, const char *name, int32
  * The rate is stored under the rules for wiring, as with li_function_set_option, and holds for all processes and across
  * restarts. Starts that are close together may count as the last of them, and a kill may count some that have not happened.
  * A consumer's rate belongs to its process, and is not stored. A custom shared queue gives each process the whole rate.
+ *   name       a function's name. In a job queue, also NAME@* for each of its tenants, or NAME@TENANT for one
  *   n          1 to 1,000,000, or LI_UNLIMITED to remove the limit. The engine keeps 8 bytes for each
  *   period_ms  from 1 millisecond to 366 days
- * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION a range, or a qualified name; LI_E_NOMEM; those of the store. Threads: any. */
+ * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION a range, or the name; LI_E_FULL limits.tenants; LI_E_NOMEM; those of the store.
+ * Threads: any. */
 LI_API li_status li_jobs_set_rate_limit(li_engine *engine, const char *name, int64_t n, uint64_t period_ms,
                                         li_error *err);
 
@@ -76,10 +86,13 @@ LI_API li_status li_jobs_set_rate_limit(li_engine *engine, const char *name, int
  * LI_JOB_*. control.h has the other operations: li_event_redrive and li_event_discard for a failed job, and
  * li_function_pause and li_function_resume. The visitors may call the engine, and their arguments are borrowed.
  *
+ * A function's name stands for the jobs of all its tenants, and NAME@TENANT for those of one. To count or list the failed
+ * jobs of one tenant, a call reads all failed jobs.
+ *
  * A job is running while it is leased. That includes a job that has been taken together with others and has not started
  * yet, and one that has just failed for good and is already listed as failed. A successor (LI_INVOKE_REPLACE) is
- * scheduled or due while it waits for its predecessor. A cancelled job that a crash has interrupted is due until a
- * worker drops it. */
+ * scheduled or due while it waits for its predecessor. A job that waits for its order key is scheduled. A cancelled
+ * job that a crash has interrupted is due until a worker drops it. */
 
 /* Returns "due", "scheduled", "retrying", "running" or "failed", and NULL for any other number. */
 LI_API const char *li_job_state_name(int32_t state);
@@ -87,7 +100,7 @@ LI_API const char *li_job_state_name(int32_t state);
 /* The jobs of one function by state. */
 typedef struct li_job_counts {
     size_t size;
-    const char *function;
+    const char *function; /* with @TENANT if that was asked for */
     uint64_t due;
     uint64_t scheduled;
     uint64_t retrying;
@@ -135,9 +148,10 @@ typedef void (*li_job_visitor)(void *user, const li_job *job);
 
 enum { LI_JOBS_CURSOR_SIZE = 256 };
 
-/* List one page of a function's jobs in one state. Failed jobs come newest first, and the others by qualifier and then
- * in the order in which they are due. The time of a call depends on max, and not on the number of jobs. A job that
- * changes between two pages may be missed, or listed twice. A failed job whose payload is damaged is listed without it.
+/* List one page of a function's jobs in one state. Failed jobs come newest first, and the others by qualifier and
+ * tenant, and then in the order in which they are due. The time of a call depends on max and on the number of tenants, but
+ * not on the number of jobs. A job that changes between two pages may be missed, or listed twice. A failed job whose
+ * payload is damaged is listed without it.
  *   name    a function's name without a qualifier. An unknown one has no jobs
  *   cursor  in: "" for the first page. Out: printable ASCII for the next page, or "" after the last, which may be empty
  *   max     1 to LI_EVENT_PAGE
@@ -153,7 +167,7 @@ LI_API li_status li_job_get(li_engine *engine, const li_id *id, li_job_visitor e
 
 /* Find the job that has a unique key, for li_job_get, li_job_run_now or li_job_cancel. Neither this call nor those then
  * search the queue. Only a job that waits or runs has a key. If a running job has a successor, this finds the successor.
- *   name  the function's name, with ":QUALIFIER" if the job was sent with one
+ *   name  the function's name, with ":QUALIFIER" and "@TENANT" if the job has them
  *   key   1 to LI_IDEMPOTENCY_KEY_MAX bytes; key_len may be LI_Z
  *   id    out
  * Errors: LI_E_NOT_FOUND; LI_E_VALIDATION name or key; LI_E_NOTSUP a shared queue other than PostgreSQL's on the real
@@ -170,8 +184,8 @@ LI_API li_status li_job_find(li_engine *engine, const char *name, const char *ke
  *         the queue. Some jobs may be due then. Threads: any. */
 LI_API li_status li_jobs_run_all_now(li_engine *engine, const char *name, int32_t state, uint64_t *n, li_error *err);
 
-/* Make a waiting job due now, ahead of the other jobs of its function. It keeps its attempts. A pause and the
- * function's limits still apply, and a successor still waits for its predecessor.
+/* Make a waiting job due now, ahead of the other jobs of its function and tenant. It keeps its attempts. Pauses and limits
+ * still apply. A successor still waits for its predecessor, and a job with an order key for the earlier ones.
  * Errors: as for li_event_cancel, so LI_E_STATE if the job runs or has ended. Threads: any. */
 LI_API li_status li_job_run_now(li_engine *engine, const li_id *id, li_error *err);
 

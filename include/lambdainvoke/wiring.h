@@ -55,7 +55,8 @@ enum {
     LI_OPTION_BACKOFF_MAX_MS = 10 /* the cap; set it after LI_OPTION_BACKOFF_MS */
 };
 
-/* Change one setting of a function or of its event invoke config, and keep the others.
+/* Change one setting of a function or of its event invoke config, and keep the others. In a job queue, LI_OPTION_CONCURRENCY
+ * also takes the function NAME@* for each tenant, and NAME@TENANT for one. LI_UNRESERVED removes such a limit.
  *   number  the value; 0 for an option that takes a target
  *   target  an ARN, a registered destination, or the name of a local queue, topic or function. A dead-letter target
  *           cannot be a function. NULL for the other options
