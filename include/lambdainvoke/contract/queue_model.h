@@ -23,10 +23,40 @@
 extern "C" {
 #endif
 
+/* Returns 1 if the queue has forgotten the lane. */
+static inline int li_cqm_forget_lane(li_cqm *m, uint32_t index)
+{
+    li_cqm_lane *lane = &m->lanes[index];
+    uint32_t i;
+
+    if (!lane->is_open || !strchr(lane->name, '@') || m->ops.forget_lane(m->queue.self, lane->number) != LI_OK)
+        return 0;
+    li_model_say(m->log, "forget_lane of %s", lane->label);
+    lane->is_open = 0;
+    for (i = 0; i < m->n_events; i++) {
+        const li_cqm_event *e = &m->events[i];
+
+        if (e->lane == index && (e->state == LI_CQM_WAITING || e->state == LI_CQM_LEASED))
+            li_model_fail(m->log, "forget_lane succeeded for lane %s, which has event %" PRIu32, lane->label,
+                          e->number);
+    }
+    return 1;
+}
+
+/* The idle lanes of tenants are forgotten before the flush, and opened again after it. They may swap their numbers. */
 static inline void li_cqm_step_flush(li_cqm *m, const li_model_step *step)
 {
+    int may_forget = m->ops.forget_lane && !(m->ops.caps & LI_QUEUE_SHARED) && !li_model_has_outage(&m->outage);
+    uint8_t is_forgotten[LI_CQM_LANES] = { 0 };
+    uint32_t i;
+
     (void)step;
+    for (i = 0; i < LI_CQM_LANES && may_forget; i++)
+        is_forgotten[i] = (uint8_t)li_cqm_forget_lane(m, i);
     li_cqm_flush(m);
+    for (i = LI_CQM_LANES; i > 0 && li_cqm_is_ok(m); i--)
+        if (is_forgotten[i - 1] && !li_cqm_ask_lane(m, i - 1) && li_cqm_is_ok(m))
+            li_model_fail(m->log, "lane refused the name %s, which it had accepted before", m->lanes[i - 1].label);
 }
 
 static inline void li_cqm_step_look(li_cqm *m, const li_model_step *step)

@@ -374,6 +374,8 @@ static inline void li_cqm_delay(li_cqm *m, li_cqm_event *e, const li_model_step 
         li_cqm_pin(m, e);
     if (step->options & LI_CQM_DELAYS)
         header.due_ms = m->now_ms + li_cqm_choose_delay(&m->random);
+    if ((step->options & LI_CQM_DELAYS) && e->number % 16 == 0 && !(m->ops.caps & LI_QUEUE_SHARED))
+        header.due_ms += LI_QUEUE_PARKED_MS;
     if (step->options & LI_CQM_COUNTERS)
         li_cqm_choose_counters(&header, &m->random);
     if (e->n_starts > 0)

@@ -190,7 +190,8 @@ static inline li_cqm_event *li_cqm_find(li_cqm *m, const li_id *id)
 static inline void li_cqm_name_lane(li_cqm_lane *lane, uint32_t index)
 {
     static const char *const names[LI_CQM_NAMED_LANES] = {
-        "fn", "fn:10", "fn:1", "f", "Fn", "$records:0123456789abcdef", NULL, NULL, "fn:$LATEST", "a-b", "a_b", "7", "07"
+        "fn",  "fn:10", "fn:1", "f", "Fn", "$records:0123456789abcdef", NULL, NULL, "fn:$LATEST@a b:c",
+        "a-b", "a_b",   "7",    "07"
     };
 
     if (index >= LI_CQM_NAMED_LANES) {

@@ -80,6 +80,14 @@ START_TEST(test_inv_211_a_queue_that_never_reuses_a_lane_number_is_found)
 }
 END_TEST
 
+START_TEST(test_inv_211_the_model_finds_a_queue_that_forgets_a_lane_with_events)
+{
+    li_contract_queue_env env = { .open = memory_open, .close = queue_close, .user = (void *)(uintptr_t)"forget-lane" };
+
+    EXPECT_BROKEN(queue, &env, "model");
+}
+END_TEST
+
 static const char *const endless[] = { "acks-lost", "never-told" };
 
 /* Of these no wait of the suite would end by itself. */
@@ -676,6 +684,7 @@ Suite *suite_contract(void)
 
     tcase_add_test(tcase, test_inv_211_memory_queue_keeps_the_contract);
     tcase_add_test(tcase, test_inv_211_a_queue_that_never_reuses_a_lane_number_is_found);
+    tcase_add_test(tcase, test_inv_211_the_model_finds_a_queue_that_forgets_a_lane_with_events);
     tcase_add_loop_test(tcase, test_inv_211_the_suite_ends_with_a_queue_that_never_does, 0, 2);
     tcase_add_loop_test(tcase, test_inv_211_a_queue_that_breaks_a_rule_is_found, 0, (int)(sizeof queue_rules / sizeof queue_rules[0]));
     tcase_add_test(tcase, test_rel_20_memory_store_keeps_the_contract);
