@@ -243,7 +243,8 @@ static void note_refused_rows(lii_outbox *box)
 
         if (!row->error.text[0])
             continue;
-        box->review.has_held |= row->is_held;
+        if (row->is_held)
+            box->review.has_held = 1;
         if (row->error.detail == LI_DETAIL_FUNCTION_NOT_FOUND)
             lii_outbox_note_missing(box, row->function);
         snprintf(what, sizeof what, "row %lld of the outbox %s", (long long)row->id, refusal_of(row));

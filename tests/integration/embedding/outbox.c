@@ -159,7 +159,10 @@ static li_engine *open_engine(void)
     if (queue && queue[0])
         must(li_part_sqlite()->open_jobs((li_slice){ queue, strlen(queue) }, NULL, &options.queue, &options.store,
                                          &why));
-    must(li_engine_new(&engine, &options, &why));
+    if (setting("JOB_QUEUE"))
+        must(li_jobs_open(&engine, NULL, NULL, &logger, &options, &why));
+    else
+        must(li_engine_new(&engine, &options, &why));
     must(li_function_register(engine, &spec, NULL, &why));
     if (setting("MAX_JOBS"))
         must(li_config_set(engine, "limits.queued_events", setting("MAX_JOBS"), &why));

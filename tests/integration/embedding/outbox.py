@@ -219,6 +219,79 @@ class WalAndLoop(unittest.TestCase):
         self.replace(2, "a")
         self.finish(worker, [2])
 
+    def ordered(self, payload: object, key: object, function: str = "job@acme", run_at: object = None) -> None:
+        sql = "INSERT INTO lambdainvoke_outbox(function, payload, run_at, order_key) VALUES(?, ?, ?, ?)"
+        self.app.execute(sql, (function, payload, run_at, key))
+
+    def runs(self, n: int) -> list[int]:
+        """Waits for n jobs, and returns their payloads in the order in which they have run."""
+        path = str(self.folder / "runs")
+        wait_until(lambda: f"{n} jobs: {self.logged()}", lambda: len(read_lines(path)) >= n)
+        return [int(line.split()[1]) for line in read_lines(path)]
+
+    def test_the_rows_of_an_order_key_run_in_order_over_batches_and_delays(self) -> None:
+        self.ordered(0, "a", run_at=time.time() + 0.5)
+        self.app.execute("BEGIN")
+        for n in range(1, 1100):
+            self.ordered(f"{n}{' ' * 600000 * (n < 4)}", "a" if n % 100 < 4 else str(n % 100))
+        self.app.execute("COMMIT")
+        worker = self.start(JOB_QUEUE=1, QUEUE="sqlite:jobs.db?sync=none")
+        order = self.runs(1100)
+        self.stop(worker)
+        self.assertEqual([n for n in order if n % 100 < 4], [n for n in range(1100) if n % 100 < 4])
+        self.assertEqual([n for n in order if n % 100 == 7], list(range(7, 1100, 100)))
+
+    def test_an_invalid_row_holds_up_only_its_order_key(self) -> None:
+        self.ordered(1, "a", run_at="soon")
+        self.ordered(2, "a")
+        self.ordered(bytes(11 << 20), "b")
+        self.ordered(12, "b")
+        self.ordered(0, bytes(11 << 20))
+        self.ordered(21, "a", function="job@other")
+        worker = self.start(JOB_QUEUE=1)
+        self.assertEqual(self.runs(1), [21])
+        self.ordered(3, "a")
+        wait_until("three held rows", lambda: self.rows("error LIKE 'waits for an earlier row%'") == 3)
+        self.assertEqual(self.rows("order_key LIKE 'moved to row%'"), 1)
+        self.app.execute("DELETE FROM lambdainvoke_outbox WHERE order_key = 'b' AND error LIKE '%too large%'")
+        self.assertEqual(self.runs(2), [21, 12])
+        self.stop(worker)
+        worker = self.start(JOB_QUEUE=1)
+        self.app.execute("UPDATE lambdainvoke_outbox SET run_at = NULL, error = NULL WHERE id = 1")
+        self.ordered(4, "a")
+        self.assertEqual(self.runs(6), [21, 12, 1, 2, 3, 4])
+        self.stop(worker)
+
+    def test_a_table_without_the_column_order_key_works_and_can_get_it_at_any_time(self) -> None:
+        self.app.execute("ALTER TABLE lambdainvoke_outbox DROP order_key")
+        worker = self.start(JOB_QUEUE=1)
+        self.insert(bytes(11 << 20))
+        self.insert(1, function="job@a b:c@d")
+        self.runs(1)
+        self.app.execute("ALTER TABLE lambdainvoke_outbox ADD COLUMN order_key TEXT")
+        self.ordered(2, "a", run_at=time.time() + 0.3)
+        self.ordered(3, "a")
+        self.assertEqual(self.runs(3), [1, 2, 3])
+        self.stop(worker)
+
+    def test_a_tenant_that_release_0_9_has_refused_runs_after_the_upgrade(self) -> None:
+        self.ordered(1, "a")
+        error = '"job@acme" is not a valid function name, partial ARN or function ARN'
+        self.app.execute("UPDATE lambdainvoke_outbox SET error = ?", (error,))
+        self.ordered(2, "a")
+        worker = self.start(JOB_QUEUE=1)
+        self.assertEqual(self.runs(2), [1, 2])
+        self.stop(worker)
+
+    def test_the_command_counts_the_rows_of_all_tenants_with_their_function(self) -> None:
+        for function in "job", "job@a", "job:live@a", "job@a:b", "jobs@a":
+            self.insert(0, function=function)
+        self.app.execute("UPDATE lambdainvoke_outbox SET error = 'wrong'")
+        command = [BUILD / "lambdainvoke", "jobs", self.folder / "jobs.db", "outbox", "--function"]
+        for name, expected in ("job", ["job", "job@a", "job:live@a", "job@a:b"]), ("job@a", ["job@a", "job:live@a"]):
+            lines = subprocess.run([*command, name], check=True, capture_output=True, text=True).stdout.splitlines()
+            self.assertEqual([line.split()[1] for line in lines[1:]], expected)
+
     def test_rows_wait_for_a_full_queue(self) -> None:
         self.insert(0, run_at=time.time() + 3600)
         for n in range(30):

@@ -2,7 +2,10 @@
  * and kills at every write. Most tests call the queue without an engine. */
 #include "storage/sqlite/sqlite.h"
 
+#include <poll.h>
+
 #include "support/numbered.h"
+#include "support/wait.h"
 
 enum { RUNNING = 1, FIRST_KILL = 1000, MAX_KILLS = 2000, KEY_WINDOW_MS = 1000, MAX_REPORTS = 64 };
 
@@ -380,6 +383,69 @@ START_TEST(test_an_export_lists_an_order_key_by_place)
 }
 END_TEST
 
+enum { WRITES_WORK, WRITES_FAIL, NEXT_WRITE_IS_SLOW, WRITE_IS_UNDER_WAY };
+static atomic_int writes;
+
+static int64_t write_as_told(void *self, int32_t file, const void *data, size_t len, uint64_t at)
+{
+    if (writes == WRITES_FAIL)
+        return -ENOSPC;
+    if (writes == NEXT_WRITE_IS_SLOW) {
+        writes = WRITE_IS_UNDER_WAY;
+        poll(NULL, 0, 200);
+        writes = WRITES_WORK;
+    }
+    return quick.pwrite(self, file, data, len, at);
+}
+
+/* The engine starts the next job of a key after this flush. */
+START_TEST(test_a_flush_waits_for_an_ack_that_another_thread_is_committing)
+{
+    li_io_ops ops = quick;
+    li_queue q;
+
+    ops.pwrite = write_as_told;
+    q = open_with_io(RUNNING, &ops);
+    put_named(&q, "fn@a", LI_TAIL_ORDER_KEY);
+    ck_assert_int_eq(q.ops->drive(q.self, 1), LI_OK);
+    writes = NEXT_WRITE_IS_SLOW;
+    finish_lane(&q, "fn@a");
+    WAIT_WHILE(writes == NEXT_WRITE_IS_SLOW)
+        ;
+    q.ops->flush(q.self);
+    ck_assert_int_eq(writes, WRITES_WORK);
+    close_queue(&q);
+}
+END_TEST
+
+static li_status put_with_receipt(const li_queue *q)
+{
+    static const li_store_change receipt = { .table = { "outbox", 6 }, .key = { "claim", 5 } };
+    lii_sq *inner = q->self;
+
+    inner->locked.receipt = &receipt;
+    inner->locked.receipt_thread = pthread_self();
+    return put_with_tail(q, "fn", "fn", NULL, 0);
+}
+
+START_TEST(test_no_row_of_the_outbox_overtakes_one_whose_commit_has_failed)
+{
+    li_io_ops ops = quick;
+    li_queue q;
+
+    ops.pwrite = write_as_told;
+    q = open_with_io(RUNNING, &ops);
+    ck_assert_int_eq(put_with_receipt(&q), LI_OK);
+    writes = WRITES_FAIL;
+    ck_assert_int_ne(put_with_receipt(&q), LI_OK);
+    writes = WRITES_WORK;
+    put_named(&q, "fn", 0);
+    ck_assert_int_eq(put_with_receipt(&q), LI_E_IO);
+    ck_assert_uint_eq(finish_lane(&q, "fn"), 2);
+    close_queue(&q);
+}
+END_TEST
+
 static int64_t offset_ms;
 
 static int64_t stepped_offset(void *engine)
@@ -442,6 +508,8 @@ Suite *suite_sqlite_tenants(void)
     tcase_add_loop_test(tcase, test_only_the_first_tenant_or_order_key_raises_the_version, 0, 2);
     tcase_add_test(tcase, test_the_first_tenant_is_refused_while_a_reader_prevents_the_checkpoint);
     tcase_add_test(tcase, test_an_export_lists_an_order_key_by_place);
+    tcase_add_test(tcase, test_a_flush_waits_for_an_ack_that_another_thread_is_committing);
+    tcase_add_test(tcase, test_no_row_of_the_outbox_overtakes_one_whose_commit_has_failed);
     tcase_add_loop_test(tcase, test_a_parked_event_stays_parked_when_its_date_moves, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;
