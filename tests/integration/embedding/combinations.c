@@ -32,7 +32,7 @@
 #include "../../../examples/lmdb/backends.h"
 #endif
 
-enum { MAX_WORDS = 8, MAX_QUEUED = 80, TIMEOUT_MS = 1800000, BACKOFF_MS = 100 };
+enum { MAX_WORDS = 8, MAX_QUEUED = 80, MAX_TENANTS = 12, TIMEOUT_MS = 1800000, BACKOFF_MS = 100 };
 enum { MAX_CALLERS = 4, CALL_WAIT_MS = 5000 };
 enum { NO_RESULT, OK, FAIL, REFUSE, CRASH, SNOOZE, N_RESULTS };
 
@@ -49,7 +49,8 @@ static atomic_llong clock_offset_ms;
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t released = PTHREAD_COND_INITIALIZER;
-static int results[MAX_JOBS]; /* by the job's number; guarded by lock */
+static int results[MAX_JOBS];        /* by the job's number; guarded by lock */
+static _Thread_local int has_tenant; /* this thread runs the handler of a tenant's job */
 static atomic_int is_stopping;
 static atomic_int is_closing; /* it is set earlier, and keeps callers from asking for more */
 
@@ -102,8 +103,9 @@ static void must(li_status status)
 
 /* ---- commands */
 
-/* FUNCTION JOB KIND DELAY_MS DATE_MS none|unique|replace|idempotency KEY. The response is empty if the put's was lost. */
-static li_status send_job(char **words)
+/* FUNCTION[@TENANT] JOB KIND DELAY_MS DATE_MS none|unique|replace|idempotency|order KEY. The response is empty if the
+ * put's was lost. */
+static li_status send_here(char **words)
 {
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
     int is_plain = strcmp(words[5], "none") == 0 && number(words[3]) == 0;
@@ -121,7 +123,9 @@ static li_status send_job(char **words)
     if (strcmp(words[5], "idempotency") == 0)
         options.idempotency_key = li_z(words[6]);
     may_lose_put = is_plain;
-#ifndef WITH_RELEASE /* which has no such member */
+#ifndef WITH_RELEASE /* which has no such members */
+    if (strcmp(words[5], "order") == 0)
+        options.order_key = li_z(words[6]);
     /* No job has this ID. In poll mode, this thread would otherwise send for the job that it holds. */
     options.sender.bytes[0] = 1;
 #endif
@@ -132,6 +136,24 @@ static li_status send_job(char **words)
         status = LI_OK;
     may_lose_put = 0;
     return status;
+}
+
+static void *send_on_thread(void *words)
+{
+    return (void *)(intptr_t)send_here(words);
+}
+
+/* A loop executes commands inside a handler, where a job without a tenant would inherit that of the handler. */
+static li_status send_job(char **words)
+{
+    pthread_t thread;
+    void *status;
+
+    if (!has_tenant || strchr(words[0], '@'))
+        return send_here(words);
+    must(pthread_create(&thread, NULL, send_on_thread, words) == 0 ? LI_OK : LI_E_NOMEM);
+    pthread_join(thread, &status);
+    return (li_status)(intptr_t)status;
 }
 
 /* FUNCTION JOB DATE */
@@ -163,9 +185,11 @@ static li_status set_paused(char **words)
     return li_function_resume(engine, words[0], LI_Z, &err);
 }
 
-/* FUNCTION LIMIT */
+/* FUNCTION[@TENANT] LIMIT */
 static li_status set_limit(char **words)
 {
+    if (strchr(words[0], '@'))
+        return li_function_set_option(engine, words[0], LI_OPTION_CONCURRENCY, number(words[1]), NULL, &err);
     return li_function_set_concurrency(engine, words[0], LI_Z, number(words[1]), &err);
 }
 
@@ -374,18 +398,21 @@ static int32_t handle(li_invocation *invocation, void *environment, void *user)
     size_t len;
     char *kind;
     long job = strtol(li_invocation_get_payload(invocation, &len) + 1, &kind, 10);
+    const char *tenant = li_invocation_get_tenant(invocation);
     int result = OK;
     char message[40];
 
     (void)environment;
     (void)user;
     held[job] = invocation;
-    say("start %ld %s %f %u", job, li_invocation_get_request_id(invocation), monotonic_s(),
-        li_invocation_get_attempt(invocation));
+    say("start %ld %s %f %u %s", job, li_invocation_get_request_id(invocation), monotonic_s(),
+        li_invocation_get_attempt(invocation), tenant ? tenant : "");
+    has_tenant = tenant != NULL;
     if (strncmp(kind, " failing", 8) == 0)
         result = FAIL;
     else if (strncmp(kind, " quick", 6) != 0)
         result = wait_for_result(job);
+    has_tenant = 0;
     if (result == CRASH)
         raise(SIGKILL);
     say("end %ld %s %f", job, result_names[result], monotonic_s());
@@ -518,6 +545,9 @@ static void open_engine(const char *way, const char *where)
         open_as_jobs(part, where);
     must(li_config_set(engine, "limits.queued_events", MAX_QUEUED, &err));
     must(li_config_set(engine, "delivery.wait_ms", BACKOFF_MS, &err));
+#ifndef WITH_RELEASE /* which has no such setting */
+    must(li_config_set(engine, "limits.tenants", MAX_TENANTS, &err));
+#endif
 }
 
 static void register_function(const char *name, li_handler handler, uint64_t timeout_ms)

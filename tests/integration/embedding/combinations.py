@@ -4,7 +4,7 @@ A seed chooses the storage, the processes (combinations.c) and the steps. Slow h
 After most steps, the test waits until no job is left that must start, so only a stall can time out. The kinds of step
 depend on the seed alone, but the job that a step picks also depends on the order in which threads have run.
 Between the steps, combinations_records.py feeds event source mappings, and combinations_wiring.py feeds consumers and
-the functions of wiring.h. combinations_operations.py has more kinds of step.
+the functions of wiring.h. combinations_operations.py and combinations_tenants.py have more kinds of step.
 
     SEEDS=1..100       the seeds to run
     STORAGE=lmdb       runs all seeds on the backends of examples/lmdb, as combinations_lmdb.sh does
@@ -31,6 +31,7 @@ from embedding.combinations_cluster import TTL_S, Cluster
 from embedding.combinations_model import POISON_DEATHS, UNLIMITED, Function, Job, Repetition, Violation, require
 from embedding.combinations_operations import WEIGHTS, Operations
 from embedding.combinations_records import Feeder
+from embedding.combinations_tenants import TENANT_WEIGHTS, TenantSteps
 from embedding.combinations_wiring import Router
 from database import Database, database
 
@@ -78,6 +79,7 @@ class Scenario:
         self.may_restart = not self.may_set_clock if storage == "lmdb" else storage != "memory"
         self.may_kill = self.may_restart and "kill" not in WITHOUT
         self.operations = Operations(self)
+        self.tenants = TenantSteps(self)
 
     def run(self) -> None:
         steps = self.choose_steps()
@@ -97,7 +99,8 @@ class Scenario:
             self.cluster.note(f"step {number}: {step}")
             if len(self.model.pending()) > MAX_PENDING:
                 self.drain()
-            getattr(self.operations if step in WEIGHTS else self, f"step_{step}")()
+            owner = next(one for one in (self, self.operations, self.tenants) if hasattr(one, f"step_{step}"))
+            getattr(owner, f"step_{step}")()
             if self.random.random() < 0.7:
                 self.settle()
             self.feeder.step()
@@ -120,6 +123,8 @@ class Scenario:
         if self.may_restart:
             weights |= {"restart": 2, "kill": 1, "crash": 1, "downtime": 1}
         weights |= WEIGHTS
+        if self.cluster.way == "jobs":
+            weights |= TENANT_WEIGHTS
         weights = {kind: weight for kind, weight in weights.items() if self.random.random() < 0.7}
         weights |= {"send": 6, "release": 6}
         steps = self.random.choices(list(weights), list(weights.values()), k=N_STEPS)
@@ -207,6 +212,7 @@ class Scenario:
             self.restart(self.any_process(), self.modes[2])
         for function in self.model.functions:
             self.set_paused(function, 0)
+            self.tenants.resume_all(function)
         self.settle()
         while running := self.model.running():
             for job in running:
@@ -251,7 +257,7 @@ class Scenario:
     # ---- actions
 
     def send(self, job: Job, name: str = "", delay_ms: int = 0, date_ms: int = 0) -> None:
-        words = [job.function.name, job.number, job.kind, delay_ms, date_ms, *job.key]
+        words = [job.target(), job.number, job.kind, delay_ms, date_ms, *job.key]
         job.ready_since = time.monotonic()
         self.model.accepted(job, self.cluster.tell(name or self.any_process(), "send", *words))
 

@@ -62,7 +62,7 @@ class Cluster:
             self.note(f"        {line}")
             require(what in ("start", "end", "record", "batch", "settled", "item", "log"), f"a call has failed: {line}")
             if what == "start":
-                self.model.started(name, int(words[0]), words[1], float(words[2]), attempt=int(words[3]))
+                self.model.started(name, int(words[0]), words[1], float(words[2]), attempt=int(words[3]), tenant="".join(words[4:]))
             if what == "end":
                 self.model.ended(name, int(words[0]), words[1], float(words[2]))
             if what == "record":

@@ -4,6 +4,7 @@ It does no I/O. The driver tells it what the processes have printed, and it rais
 Where a race decides, such as whether the end of a job was stored before a kill, it allows both results."""
 
 import contextlib
+import math
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
@@ -28,6 +29,26 @@ def require(condition: object, problem: str, kind: type[Violation] = Violation) 
 
 
 @dataclass
+class Tenants:
+    """The settings of a function's tenants. The keys of limits and rates are tenants, and "*" stands for all others."""
+
+    limits: dict[str, int] = field(default_factory=dict)
+    is_changing: bool = False  # jobs may start under the old limits or the new ones
+    rates: dict[str, tuple[int, float]] = field(default_factory=dict)  # starts, and the period in seconds
+    rates_since: float = 0.0  # all processes have known the rates from this time on
+    starts: dict[str, "RateLimit"] = field(default_factory=dict, repr=False)
+    paused_since: dict[str, float] = field(default_factory=dict)  # when all processes knew the pause
+
+    def limit_of(self, tenant: str) -> int:
+        return self.limits.get(tenant, self.limits.get("*", UNLIMITED)) if tenant else UNLIMITED
+
+    def count_start(self, job: "Job", now: float) -> None:
+        require(job.ready_since <= self.paused_since.get(job.tenant, math.inf), f"{job} has started during a pause")
+        if job.tenant and (rate := self.rates.get(job.tenant, self.rates.get("*"))):
+            self.starts.setdefault(job.tenant, RateLimit(*rate, self.rates_since)).count(job, now)
+
+
+@dataclass
 class Function:
     name: str
     paused: int = 0
@@ -35,6 +56,7 @@ class Function:
     retries: int = UNLIMITED
     highest_limit: int = UNLIMITED
     ceiling: int = UNLIMITED  # the most jobs that may run at once, given that processes may have an older limit
+    tenants: Tenants = field(default_factory=Tenants)
 
 
 @dataclass(eq=False)
@@ -43,6 +65,8 @@ class Job:
     function: Function
     kind: str  # quick, failing, slow or crashing
     id: str = ""
+    tenant: str = ""
+    rank: int = 0  # in the order of the commits. The driver waits for each send
     key: tuple[str, str] = ("none", "-")
     earliest: float = 0.0  # by the monotonic clock
     ready_since: float = 0.0  # of its send or the end of its last attempt; 0 if a schedule has sent it
@@ -52,6 +76,8 @@ class Job:
     is_optional: bool = False  # it need not start
     running_in: str = ""  # the name of a process
     counts_for_limit: bool = False  # it may not if it started before processes began to share a limit
+    counts_for_tenant: bool = False  # the same for its tenant's limit
+    has_started: bool = False
     last_process: str = ""
     results: list[str] = field(default_factory=list)
     retries: set[int] = field(default_factory=set)  # the settings since its last start; any of them may decide
@@ -66,7 +92,10 @@ class Job:
     has_replaced: bool = False  # it has the ID of an earlier job
 
     def __str__(self) -> str:
-        return f"job {self.number} ({self.kind}, {self.function.name}, results {self.results}, {self.deaths} deaths)"
+        return f"job {self.number} ({self.kind}, {self.target()}, results {self.results}, {self.deaths} deaths)"
+
+    def target(self) -> str:
+        return f"{self.function.name}@{self.tenant}" if self.tenant else self.function.name
 
     def may_succeed(self) -> bool:
         return self.results[-1:] == ["ok"]
@@ -135,16 +164,37 @@ class Model:
         return [name for name, workers in self.workers.items() if 0 < workers <= running_in.count(name)]
 
     def add(self, function: Function, kind: str) -> Job:
-        job = self.jobs[self.next_number] = Job(self.next_number, function, kind)
+        job = self.jobs[self.next_number] = Job(self.next_number, function, kind, rank=self.next_number)
+        self.next_number += 1
+        return job
+
+    def retry(self, failed: Job) -> Job:
+        """An operator's retry is a new job with the same payload, which comes last in its order key."""
+        job = self.jobs[failed.number] = Job(failed.number, failed.function, failed.kind, rank=self.next_number)
+        job.tenant, job.key = failed.tenant, failed.key
         self.next_number += 1
         return job
 
     def with_key_of(self, job: Job) -> list[Job]:
-        return [
-            other
-            for other in self.jobs.values()
-            if other is not job and other.function is job.function and other.key == job.key and job.key[0] != "none"
-        ]
+        if job.key[0] == "none":
+            return []
+        return [other for other in self.jobs.values() if other is not job and other.key == job.key and other.target() == job.target()]
+
+    def running_for_tenant(self, job: Job) -> list[Job]:
+        return [other for other in self.running() if other.target() == job.target()]
+
+    def _check_order_key(self, job: Job) -> None:
+        for other in self.with_key_of(job):
+            if other.rank > job.rank:
+                require(not other.has_started, f"{job} has started after the later {other} of its order key")
+            else:
+                require(other.may_be_over(), f"{job} has started before the end of {other} of its order key")
+
+    def _check_tenant_limit(self, job: Job) -> None:
+        limit = job.function.tenants.limit_of(job.tenant)
+        beside = [other for other in self.running_for_tenant(job) if other.counts_for_tenant]
+        has_slot = limit == UNLIMITED or job.function.tenants.is_changing or len(beside) < limit
+        require(has_slot, f"{job} has started beside {len(beside)} others, with a tenant's limit of {limit}", Repetition)
 
     def _replaced(self, job: Job, id: str, holders: list[Job]) -> None:
         """The job has either taken the place and the ID of the one that waited, or is the successor of a leased one."""
@@ -169,7 +219,7 @@ class Model:
         """Check the ID that a send has returned, which is that of an earlier job if the key was taken."""
         if not id:  # the queue has stored the job, but its response was lost
             return
-        holders = self.with_key_of(job)
+        holders = [] if job.key[0] == "order" else self.with_key_of(job)
         if job.key[0] == "replace":
             self._replaced(job, id, holders)
             return
@@ -186,12 +236,17 @@ class Model:
             require(has_ended and not lasts, f"{job} was queued, although {holder} has its key")
         job.id = id
 
-    def started(self, process: str, number: int, id: str, now: float, attempt: int) -> None:
+    def started(self, process: str, number: int, id: str, now: float, attempt: int, tenant: str) -> None:
         require(number in self.jobs, f"job {number} has started, although it is a duplicate or was replaced")
         job = self.jobs[number]
         function = job.function
         if rate_limit := self.rate_limits.get(function.name):
             rate_limit.count(job, now)
+        require(tenant == job.tenant, f"{job} has started for the tenant {tenant!r}")
+        function.tenants.count_start(job, now)
+        if job.key[0] == "order":
+            self._check_order_key(job)
+        job.has_started = True
         if process not in self.workers:  # one of the last lines of a process that was killed
             job.id, job.may_repeat = id, True
             return
@@ -212,10 +267,11 @@ class Model:
         beside = [other for other in self.running() if other.function is function and other.counts_for_limit]
         has_slot = function.ceiling == UNLIMITED or len(beside) < function.ceiling
         require(has_slot, f"{job} has started beside {len(beside)} others, with a limit of {function.ceiling}", Repetition)
+        self._check_tenant_limit(job)
         job.id = id
         job.running_in = job.last_process = process
         self.starts.append(job)
-        job.counts_for_limit = True
+        job.counts_for_limit = job.counts_for_tenant = True
         job.retries = {function.retries} | (job.retries if job.may_repeat else set())
         job.may_repeat = job.is_optional = False
 
@@ -277,13 +333,18 @@ class Model:
             return job.kind in ("quick", "failing")
         if job.is_distant or job.is_optional:
             return False
-        earlier = [other for other in self.with_key_of(job) if other.number < job.number and not other.is_gone]
-        if any(job.key[0] == "replace" or other.is_withdrawn for other in earlier):
+        earlier = [other for other in self.with_key_of(job) if other.rank < job.rank and not other.is_gone]
+        if any(job.key[0] in ("replace", "order") or other.is_withdrawn for other in earlier):
             return False
         if job.function.paused or len(running) >= sum(self.workers.values()):
             return False
         beside = [other for other in running if other.function is job.function]
         if job.function.limit != UNLIMITED and len(beside) >= job.function.limit:
+            return False
+        if job.tenant in job.function.tenants.paused_since:
+            return False
+        tenant_limit = job.function.tenants.limit_of(job.tenant)
+        if tenant_limit != UNLIMITED and len(self.running_for_tenant(job)) >= tenant_limit:
             return False
         # A job that has its last chance after crashes holds up all jobs until it is alone.
         has_last_chance = any(other.deaths >= POISON_DEATHS - 1 for other in self.pending())

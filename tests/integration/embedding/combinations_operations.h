@@ -64,6 +64,18 @@ static li_status run_now(char **words)
     return response[0] ? LI_OK : status;
 }
 
+/* ID of a failed job. The response is the new ID. */
+static li_status retry(char **words)
+{
+    li_id id = id_of(words[0]);
+    li_id new_id;
+    li_status status = li_event_redrive(engine, &id, &new_id, &err);
+
+    if (status == LI_OK)
+        li_id_format(&new_id, response);
+    return status;
+}
+
 /* FUNCTION PRIORITY */
 static li_status set_priority(char **words)
 {
@@ -129,15 +141,11 @@ static li_status get_job(char **words)
 }
 
 static const command operation_commands[] = {
-    { "cancel", cancel },
-    { "is-cancelled", is_cancelled },
-    { "run-now", run_now },
-    { "priority", set_priority },
-    { "rate", set_rate_limit },
-    { "count", count_jobs },
-    { "list", list_jobs },
-    { "get", get_job },
-    { NULL, NULL },
+    { "cancel", cancel },         { "is-cancelled", is_cancelled },
+    { "run-now", run_now },       { "retry", retry },
+    { "priority", set_priority }, { "rate", set_rate_limit },
+    { "count", count_jobs },      { "list", list_jobs },
+    { "get", get_job },           { NULL, NULL },
 };
 
 #endif

@@ -268,6 +268,8 @@ class Operations:
         waiting = {"retrying"} if "fail" in job.results else {"due"}
         if any(not other.is_gone for other in self.model.with_key_of(job)):
             waiting.add("scheduled")
+        if job.key[0] == "order" and len(self.model.running()) >= sum(self.model.workers.values()):
+            waiting.add("scheduled")  # it may take a worker to release the next job of a key
         if job.is_dated and self.model.busy_processes():  # a call from a handler does not follow a step of the clock
             waiting.add("scheduled")
         # An engine without threads keeps the rest of a batch leased during a handler, and a fault may delay a lease's end.
