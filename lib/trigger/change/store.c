@@ -25,7 +25,7 @@ static li_slice read_unique_key(lii_json_value row, char bytes[KEY_DIGITS_MAX])
 }
 
 /* Release 0.9 would ignore the member "tenant", and send the jobs without one. So such a row has the kind KIND@, which that
- * release leaves unread. It still ends the row if it is a declaration that its program lacks. */
+ * release leaves unread. */
 static void write_kind_and_target(lii_json_writer *w, const li_trigger *t)
 {
     char kind[KIND_SIZE];
