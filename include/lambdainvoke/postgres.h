@@ -18,7 +18,17 @@
  * Due events are found through an index, so events that are due later do not slow them down. Three things take time in
  * proportion to all waiting events. li_engine_new reads the header of each. An engine on a real clock counts them
  * for at most 2 % of the time, on a separate connection if there are more than 10,000. It vacuums the table after every
- * 100,000 events that it has added or removed. */
+ * 100,000 events that it has added or removed.
+ *
+ * Tenants and order keys (jobs.h) need schema version 10. A process of release 0.9 may share such a database until the first
+ * event with either is sent. That send fails with LI_E_STATE while such a process is alive. Otherwise it locks out release 0.9
+ * for good. The SQL function submit() does the same, with SQLSTATE 55000.
+ *
+ * A process keeps only the tenants in memory that its engine is using. The database deletes a tenant's row when the tenant has
+ * no event and the row is a week old. One poll looks at up to 2,000 lanes, and at the newest events. If more tenants than that
+ * have due events, a process may notice a delayed event of another process some seconds late.
+ *
+ * Events with one order key start in the order of their commits. Two commits that overlap in time may count in either order. */
 #ifndef LAMBDAINVOKE_POSTGRES_H
 #define LAMBDAINVOKE_POSTGRES_H
 

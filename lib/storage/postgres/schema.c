@@ -598,7 +598,11 @@ static const char *const texts[LII_PG_N_SQL] = {
     /* LII_PG_TAKE_LIMITED for many lanes. $16 says how many events each lane may give. Its tenant $17 has $18 slots, and $19
      * starts in $20 milliseconds, which count as $21 milliseconds late. The text is too long for one literal, so it goes on in
      * `endings`. Each row of the result ends in its tenant's slot and slice, and in the position of its lane. */
-    [LII_PG_TAKE_LIMITED_TENANTS] = "WITH " WITH_FREE WITH_CLOCK WITH_ROOM WITH_TENANTS WITH_FOUND,
+    [LII_PG_TAKE_BOTH_LIMITED] = "WITH " WITH_FREE WITH_CLOCK WITH_ROOM WITH_TENANTS WITH_FOUND,
+    /* The same if the function has no limits, which is much cheaper to start. */
+    [LII_PG_TAKE_LIMITED_TENANTS] =
+        "WITH unused AS (SELECT $10::bytea, $11::bigint, $12::bigint[], $13::bigint, $14::bigint, $15::bigint), "
+        "clock AS MATERIALIZED (SELECT " NOW_MS " AS now), room AS (SELECT $6::bigint AS n), " WITH_TENANTS WITH_FOUND,
     /* LII_PG_AFTER_TENANTS, and for each tenant $6 whether the take had its lock, its free slots, and the time until its next start. */
     [LII_PG_AFTER_LIMITED_TENANTS] =
         "SELECT (" NEXT_DUE_OF("t.id", "t.from_due", "t.from_key") "), " OF_TENANT(1) ", " OF_TENANT(2) ", CASE " OF_TENANT(
@@ -748,7 +752,9 @@ static const char *const texts[LII_PG_N_SQL] = {
 };
 
 static const char *const endings[LII_PG_N_SQL] = {
-    [LII_PG_TAKE_LIMITED_TENANTS] = WITH_TAKEN(TAKE_KEYS("SELECT key FROM found"))
+    [LII_PG_TAKE_LIMITED_TENANTS] = WITH_TENANTS_CLAIMED WITH_TENANTS_COUNTED "taken AS (" TAKE_KEYS("SELECT key FROM found") ") "
+        "SELECT *, NULL, NULL, NULL, " OF_FOUND("number") ", " OF_FOUND("slice") ", " OF_FOUND("i") " FROM taken WHERE " TELL_TENANTS,
+    [LII_PG_TAKE_BOTH_LIMITED] = WITH_TAKEN(TAKE_KEYS("SELECT key FROM found"))
         WITH_CLAIMED WITH_COUNTED WITH_TENANTS_CLAIMED WITH_TENANTS_COUNTED WITH_ASKED
     "SELECT *, CASE WHEN $13::bigint > 0 THEN (SELECT slice FROM clock) END, " OF_FOUND("number") ", " OF_FOUND(
         "slice") ", " OF_FOUND("i") " FROM paired WHERE " TELL_TENANTS,

@@ -16,7 +16,7 @@ uint32_t lii_pg_sum(const lii_pg *q, const li_id *id, const char *payload, uint3
 /* ---- rows become events */
 
 /* The row has EVENT_COLUMNS, and after LII_PG_TAKE also the successor. LII_PG_TAKE_LIMITED adds three more, and
- * LII_PG_TAKE_LIMITED_TENANTS another three. */
+ * a take with the limits of tenants another three. */
 static lii_pg_event *read_event(lii_pg *q, const PGresult *result, int row, uint32_t lane, uint64_t lease)
 {
     li_slice payload = lii_pg_bytes(result, row, 10);

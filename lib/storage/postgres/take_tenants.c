@@ -143,7 +143,7 @@ static void write_take_call(const lii_pg *q, const lii_pg_group *group, uint64_t
         return;
     }
     lii_pg_limits_extend_take(&group->limited, take);
-    take->sql = LII_PG_TAKE_LIMITED_TENANTS;
+    take->sql = group->has_function_limits ? LII_PG_TAKE_BOTH_LIMITED : LII_PG_TAKE_LIMITED_TENANTS;
     add_arrays(take, group->arrays, TENANT_MAX, ENDED_LEASES);
 }
 
