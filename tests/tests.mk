@@ -120,6 +120,7 @@ check-cluster: all $(O)/tests/crash/ledger.so ## servers on PostgreSQL for sever
 	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling_jobs.py
 	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling_wiring.py
 	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling_limits.py
+	BUILD='$(O)' $(PYTHON_NOW) tests/crash/rolling_tenants.py
 	BUILD='$(O)' python3 tests/crash/alone.py $(or $(SECS),60) $(or $(HOSTS),4)
 	cd tests/integration && BUILD='$(abspath $(O))' python3 -m cluster.cluster long
 	cd tests/integration && BUILD='$(abspath $(O))' python3 -m cluster.cluster_history 10000 2

@@ -752,8 +752,10 @@ static const char *const texts[LII_PG_N_SQL] = {
 };
 
 static const char *const endings[LII_PG_N_SQL] = {
-    [LII_PG_TAKE_LIMITED_TENANTS] = WITH_TENANTS_CLAIMED WITH_TENANTS_COUNTED "taken AS (" TAKE_KEYS("SELECT key FROM found") ") "
-        "SELECT *, NULL, NULL, NULL, " OF_FOUND("number") ", " OF_FOUND("slice") ", " OF_FOUND("i") " FROM taken WHERE " TELL_TENANTS,
+    [LII_PG_TAKE_LIMITED_TENANTS] = WITH_TENANTS_CLAIMED WITH_TENANTS_COUNTED
+    "taken AS (" TAKE_KEYS("SELECT key FROM found") ") "
+                                                    "SELECT *, NULL, NULL, NULL, " OF_FOUND("number") ", " OF_FOUND(
+                                                        "slice") ", " OF_FOUND("i") " FROM taken WHERE " TELL_TENANTS,
     [LII_PG_TAKE_BOTH_LIMITED] = WITH_TAKEN(TAKE_KEYS("SELECT key FROM found"))
         WITH_CLAIMED WITH_COUNTED WITH_TENANTS_CLAIMED WITH_TENANTS_COUNTED WITH_ASKED
     "SELECT *, CASE WHEN $13::bigint > 0 THEN (SELECT slice FROM clock) END, " OF_FOUND("number") ", " OF_FOUND(
