@@ -295,11 +295,12 @@ static void limit_tenants(process *p, int64_t n)
 enum { TENANTS = 20, JOBS_EACH = 30 };
 
 static atomic_int running_of_tenant[TENANTS + 1], n_excesses;
+static int function_limit = 2 * THREADS;
 
 static void check_limit(li_invocation *invocation, int number)
 {
     (void)invocation;
-    if (++running_of_tenant[number] > 1)
+    if (++running_of_tenant[number] > 1 || n_running > function_limit)
         n_excesses++;
     usleep(1000);
     running_of_tenant[number]--;
@@ -308,6 +309,10 @@ static void check_limit(li_invocation *invocation, int number)
 START_TEST(test_two_processes_keep_to_the_limit_and_the_rate_of_each_tenant)
 {
     inside_job = check_limit;
+    if (_i) {
+        function_limit = 3;
+        OK(li_function_set_option(sender.engine, "task", LI_OPTION_CONCURRENCY, function_limit, NULL, &why));
+    }
     limit_tenants(&sender, 1);
     OK(li_jobs_set_rate_limit(sender.engine, "task@*", JOBS_EACH - 1, HOUR_MS, &why));
     for (int i = 0; i < TENANTS * JOBS_EACH; i++) {
@@ -572,7 +577,7 @@ Suite *suite_postgres_tenants(void)
     tcase_add_test(tcase, test_the_slots_of_a_tenant_hold_from_its_first_take_for_all_qualifiers_and_hosts);
     tcase_add_loop_test(tcase, test_each_level_reports_its_own_limit, 0, 4);
     tcase_add_loop_test(tcase, test_a_job_that_goes_back_gives_its_start_back_to_its_tenant, 0, 2);
-    tcase_add_test(tcase, test_two_processes_keep_to_the_limit_and_the_rate_of_each_tenant);
+    tcase_add_loop_test(tcase, test_two_processes_keep_to_the_limit_and_the_rate_of_each_tenant, 0, 2);
     tcase_add_test(tcase, test_the_tenant_of_a_killed_process_gets_its_slot_back);
     tcase_add_test(tcase, test_a_handler_that_has_timed_out_keeps_the_slot_of_its_tenant);
     tcase_add_test(tcase, test_a_forgotten_number_is_reused_and_its_lane_is_found_again);
