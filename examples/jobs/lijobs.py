@@ -101,8 +101,9 @@ class Task(Generic[P]):
             result = execute(sql, (name, payload, self.delay, self.key, *more.values()))
         else:
             run_at = time.time() + self.delay if self.delay else None
-            row = {"function": name, "payload": payload, "run_at": run_at, "unique_key": self.key, **more}
-            result = execute(f"INSERT INTO lambdainvoke_outbox ({', '.join(row)}) VALUES (:{', :'.join(row)})", row)
+            row = {"name": name, "json": payload, "at": run_at, "key": self.key, **more}
+            columns = ", ".join(["function", "payload", "run_at", "unique_key", *more])
+            result = execute(f"INSERT INTO lambdainvoke_outbox ({columns}) VALUES (:{', :'.join(row)})", row)
         if inspect.isawaitable(result):
             raise TypeError(f"{self.name} was not queued, because send needs a synchronous connection")
 

@@ -151,6 +151,10 @@ def check_senders():
     rows = []
     task.send(SimpleNamespace(exec_driver_sql=lambda sql, row: rows.append(row)), 1)
     assert rows[0]["json"] == '{"order": 1}', rows
+    with contextlib.closing(sqlite3.connect(":memory:")) as db:
+        db.execute("CREATE TABLE lambdainvoke_outbox(function, payload, run_at, unique_key, order_key)")
+        task.using(tenant="acme", order_key="7").send(db, 1)
+        assert db.execute("SELECT function, order_key FROM lambdainvoke_outbox").fetchall() == [("ship@acme", "7")]
     task.send(SimpleNamespace(execute=lambda sql, row: sql % row), 2)  # as Django logs a query with DEBUG
     raises = unittest.TestCase().assertRaisesRegex
     with contextlib.closing(asyncio.sleep(0)) as coroutine, raises(TypeError, "ship was not queued"):
