@@ -33,10 +33,12 @@ uint64_t lii_pg_oldest_due(void *self, uint32_t number)
     uint64_t now_ms = lii_pg_host_ms(q);
     uint64_t due_ms = UINT64_MAX;
     const lii_pg_lane *lane;
+    uint64_t last_pass;
 
     pthread_mutex_lock(&q->lock);
+    last_pass = q->locked.is_mid_pass ? q->locked.n_polls - 1 : q->locked.n_polls;
     lane = &q->locked.lanes[number];
-    if (lane->due.since_ms != 0 && lane->due.poll + (uint64_t)q->locked.is_mid_pass >= q->locked.n_polls) {
+    if (lane->due.since_ms != 0 && lane->due.poll >= last_pass) {
         int is_counted = lane->due.counted_ms != 0 && lane->due.counted_ms <= now_ms;
 
         due_ms = is_counted ? lane->due.counted_ms : lane->due.since_ms;

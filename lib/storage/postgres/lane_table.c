@@ -241,10 +241,11 @@ static void remove_lane_locked(lii_pg *q, uint32_t number)
 /* Without a keeper, nothing would report the lane's events again. */
 static int is_needed_locked(const lii_pg *q, const lii_pg_lane *lane, uint64_t keys_since_ms)
 {
+    int is_in_use = lane->n_uses > 0 || lane->leased > 0 || lane->tenant.has_kept_credit;
     int has_live_key = lane->key_ms != 0 && lane->key_ms >= keys_since_ms;
     int would_lose_events = lane->events > 0 && !atomic_load(&q->has_keeper);
 
-    return lane->n_uses > 0 || lane->leased > 0 || lane->tenant.has_kept_credit || has_live_key || would_lose_events;
+    return is_in_use || has_live_key || would_lose_events;
 }
 
 static uint64_t keys_since_of(const lii_pg *q)
