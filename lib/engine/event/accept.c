@@ -139,7 +139,7 @@ static LII_COLD void end_replacement(acceptance *a, li_status status)
         return;
     }
     a->first_id = a->replacement.header.id;
-    lii_order_end(a->engine, &a->first_id); /* it has the options of the new send, and so no order key */
+    lii_order_end(a->engine, &a->first_id, 1); /* it has the options of the new send, and so no order key */
     lii_journal(a->engine, LI_STEP_DUPLICATE, &a->first_id, a->lanes[0]->name, 0, "unique-key");
     lii_outcome_forget(a->engine, &a->ids[0]);
     lii_keys_settle(a->engine, a->claims, 0);

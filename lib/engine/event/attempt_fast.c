@@ -18,6 +18,7 @@ typedef struct lii_fast {
     uint64_t first_done_ns;      /* when the first of these ended */
     size_t n_done;
     int keeps_outcomes;
+    int has_order_keys;          /* one of those that succeeded has one */
     uint64_t tokens[LII_BATCH];  /* of those that succeeded, still leased */
     li_id ids[LII_BATCH];
     uint32_t numbers[LII_BATCH]; /* of their lanes in the queue */
@@ -97,10 +98,12 @@ static void count_successes(lii_lane *lane, size_t n)
 
 static LII_COLD void removed_later(const lii_lease_end *end, li_status status)
 {
-    if (status == LI_OK)
-        count_successes(end->lane, 1);
-    else
+    if (status != LI_OK) {
         lii_lease_lost(end->lane, &end->header);
+        return;
+    }
+    lii_order_end(end->lane->engine, &end->header.id, 1);
+    count_successes(end->lane, 1);
 }
 
 static LII_COLD void remove_later(const fast *f, li_status status)
@@ -125,12 +128,15 @@ static void settle_done(fast *f)
     if (f->n_done == 0)
         return;
     status = lii_call_ack(engine, f->tokens, f->n_done);
+    if (lii_lease_has_ended(status) && f->has_order_keys)
+        lii_order_end(engine, f->ids, f->n_done);
     if (lii_lease_has_ended(status))
         count_successes(f->lane, f->n_done);
     else
         remove_later(f, status);
     lii_queue_changed(engine);
     f->n_done = 0;
+    f->has_order_keys = 0;
 }
 
 /* What lii_attempt_done and lii_delivery_begin make of a plain success that no record is made of. */
@@ -146,6 +152,7 @@ static void succeed(fast *f, li_invocation *inv, uint64_t took_ns)
         lii_tenant_end_attempt(inv, took_ns);
     if (f->n_done == 0)
         f->first_done_ns = f->now_ns;
+    f->has_order_keys |= inv->has_order_key;
     f->ids[f->n_done] = inv->id;
     f->numbers[f->n_done] = inv->header.lane;
     f->tokens[f->n_done++] = inv->lease_token;
@@ -196,7 +203,7 @@ static int has_plain_tail(const lii_lane *lane, const li_lease *lease)
 
     if (lii_tail_seek(lease->tail, len, LI_TAIL_TENANT).len > 0 || lii_tail_seek(lease->tail, len, LI_TAIL_DELAY).len > 0)
         return 0;
-    if (lii_tail_seek(lease->tail, len, LI_TAIL_UNIQUE_KEY).len > 0 || lii_tail_seek(lease->tail, len, LI_TAIL_ORDER_KEY).len > 0)
+    if (lii_tail_seek(lease->tail, len, LI_TAIL_UNIQUE_KEY).len > 0)
         return 0;
     return !lii_recursion_stops(lane->function, lii_tail_seek(lease->tail, len, LI_TAIL_TRACE));
 }
@@ -234,6 +241,8 @@ static int run_one(fast *f, const li_lease *lease)
     if (f->now_ms > lease->header->accepted_ms + AGE_MIN_MS || !asks_little(f->lane) || lii_lease_stored_state(lease) != LII_LEASE_READY ||
         (lease->header->tail_len && !has_plain_tail(f->lane, lease)))
         return 0;
+    if (lease->header->tail_len && lii_order_awaits_turn(f->lane, lease))
+        return 1;
     if (f->n_done > 0 && f->now_ns - f->first_done_ns > LI_MS_NS)
         settle_done(f);          /* whoever waits for it has waited long enough */
     env = environment(f);
@@ -292,6 +301,7 @@ void lii_attempt_fast(lii_batch *batch)
     f.is_watched = lii_self != NULL && lii_self->engine == lane->engine;
     f.is_first = 1;
     f.n_done = 0;
+    f.has_order_keys = 0;
     f.keeps_outcomes = LII_CONFIG(f.engine, outcomes) > 0;
     f.ms_ends_ns = 0;
     read_clock(&f);

@@ -269,18 +269,23 @@ int lii_order_awaits_turn(lii_lane *lane, const li_lease *lease)
 }
 
 /* The end of a later job needs no flush of its own, because one follows the end of the first. */
-void lii_order_end(li_engine *engine, const li_id *id)
+static void end_job_locked(li_engine *engine, lii_ordered_job *job)
 {
-    lii_ordered_job *job;
+    job->flush = engine->locked.order.n_flushes + 1;
+    if (!job->previous)
+        look_at_locked(engine, job->key, 0);
+    else if (!job->is_pending)
+        free_job_locked(engine, job);
+}
 
+void lii_order_end(li_engine *engine, const li_id *ids, size_t n)
+{
     pthread_mutex_lock(&engine->lock);
-    job = find_job_locked(engine, id);
-    if (job) {
-        job->flush = engine->locked.order.n_flushes + 1;
-        if (!job->previous)
-            look_at_locked(engine, job->key, 0);
-        else if (!job->is_pending)
-            free_job_locked(engine, job);
+    for (size_t i = 0; i < n; i++) {
+        lii_ordered_job *job = find_job_locked(engine, &ids[i]);
+
+        if (job)
+            end_job_locked(engine, job);
     }
     pthread_mutex_unlock(&engine->lock);
 }

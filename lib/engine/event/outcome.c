@@ -721,7 +721,7 @@ static void report(const lii_lease_end *end, li_status removed, const char *reco
         return;
     }
     if (end->header.tail_len > 0)
-        lii_order_end(engine, &end->header.id);
+        lii_order_end(engine, &end->header.id, 1);
     lii_outcome_counted(engine, state, 1);
     lii_queue_changed(engine);
     lii_outcome_ended(engine, &end->header, state, end->outcome.condition, end->outcome.drop_reason, now_ms, record, record_len);

@@ -77,7 +77,7 @@ static void queue_note(void *user, int32_t what, const li_id *id, const char *la
     }
     if (id) {
         lii_unique_key_release(engine, id);
-        lii_order_end(engine, id);
+        lii_order_end(engine, id, 1);
     }
     if (!engine->is_open)
         lii_outcome_counted(engine, LI_EVENT_WAITING, 1);
