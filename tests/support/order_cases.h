@@ -85,7 +85,7 @@ END_TEST
 
 static inline void copy_awaited(void *id, const li_job *job)
 {
-    ck_assert_int_eq(job->order_key.len, 1);
+    ck_assert_uint_eq(job->order_key.len, 1);
     ck_assert_str_eq(job->tenant, "a");
     *(li_id *)id = job->waits_for;
 }
