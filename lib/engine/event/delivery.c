@@ -49,6 +49,7 @@ typedef struct lii_delivery {
     lii_thread *worker;          /* engine.lock: it is in the list of this worker; or NULL */
     struct lii_delivery *next_of_worker;
     int has_unique_key;
+    int has_order_key;
     int is_taken;                /* by a target or by the queue */
     char arn[400];
     char id[LI_ID_TEXT_SIZE];
@@ -255,14 +256,14 @@ static void wait_for_store(lii_delivery *d)
 
 /* ---- the stages */
 
-/* The event has its unique key until the delivery ends, so it does not wait for a server or a disk other than the queue's. */
+/* The event has its unique key and its order key until the delivery ends, so it does not wait for a server or a disk other than the queue's. */
 static int stores_record_first(const lii_delivery *d)
 {
     li_status status = LI_OK;
     lii_target_entry *entry;
     int is_external;
 
-    if (!d->has_unique_key || !lii_undelivered_is_on(d->engine))
+    if (!(d->has_unique_key || d->has_order_key) || !lii_undelivered_is_on(d->engine))
         return 0;
     entry = lii_destination_find(d->engine, target_of(d), &status);
     if (!entry)
@@ -350,6 +351,12 @@ static void queue_responded(void *user, li_status status)
         lii_timer_set(d->engine, &d->timer, lii_now_ns(d->engine)); /* it is promised, so this cannot fail */
 }
 
+/* Without workers, the next step may be a slow handler, and other processes would wait for the order key meanwhile. */
+static int must_resolve_now(const lii_delivery *d)
+{
+    return d->has_order_key && d->engine->sharing.ops && !atomic_load(&d->engine->is_threaded);
+}
+
 /* Stores the outcome before it is delivered (REL-7). */
 static void resolve(lii_delivery *d)
 {
@@ -371,6 +378,8 @@ static void resolve(lii_delivery *d)
         end_resolving(d, status);
         return;
     }
+    if (must_resolve_now(d))
+        lii_engine_flush_queue(engine);
     lii_queue_changed(engine);
     if (atomic_fetch_sub(&d->n_awaited, 1) == 1)
         end_resolving(d, d->resolved);
@@ -503,6 +512,13 @@ static int has_unique_key(const lii_ending *e)
     return e->tail && lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_UNIQUE_KEY).len > 0;
 }
 
+static int has_order_key(const lii_ending *e)
+{
+    if (e->invocation)
+        return e->invocation->has_order_key;
+    return e->tail && lii_tail_seek(e->tail, e->header.tail_len, LI_TAIL_ORDER_KEY).len > 0;
+}
+
 /* Creates a delivery without its record. Returns NULL if memory runs out, or at limits.deliveries unless delivery.queued is set. */
 static lii_delivery *delivery_new(li_engine *engine, const lii_ending *e, li_status *status)
 {
@@ -542,6 +558,7 @@ static lii_delivery *delivery_new(li_engine *engine, const lii_ending *e, li_sta
     if (e->invocation)
         trace = lii_slice(li_invocation_get_trace(e->invocation), LI_Z);
     d->has_unique_key = has_unique_key(e);
+    d->has_order_key = has_order_key(e);
     d->ending.invocation = NULL;
     d->trace = trace.len > 0 ? lii_copy_text(&engine->allocator, trace.ptr, trace.len) : NULL;
     *status = trace.len > 0 && !d->trace ? LI_E_NOMEM : lii_sending_init(&d->sending, engine, &delivery_owner);
