@@ -300,8 +300,12 @@ static const char *const texts[LII_PG_N_SQL] = {
     /* $1 has the lanes of the order keys $2. */
     [LII_PG_RELEASE_KEYS] =
         RELEASE("SELECT DISTINCT int4send(lane::int) || key FROM unnest($1::bigint[], $2::bytea[]) AS u (lane, key)"),
-    [LII_PG_RELEASE_ANY] = RELEASE(
-        "SELECT DISTINCT order_key FROM @.order_change ORDER BY order_key LIMIT " LII_PG_TEXT_OF(LII_PG_MAX_RELEASES)),
+    /* It skips the keys whose next event is placed before their first, or those could fill each page until they end. */
+    [LII_PG_RELEASE_ANY] =
+        RELEASE("SELECT order_key FROM @.order_change c GROUP BY order_key HAVING NOT EXISTS (SELECT FROM @.event n "
+                "WHERE n.order_key = c.order_key AND n.place >= min(abs(c.place)) "
+                "AND n.place < (SELECT f.place " FIRST_OF_KEY(
+                    "c.order_key") ")) ORDER BY order_key LIMIT " LII_PG_TEXT_OF(LII_PG_MAX_RELEASES)),
     [LII_PG_RESOLVE] =
         "UPDATE @.event e SET outcome = r.outcome, record = r.record "
         "FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::bytea[]) AS r (key, lease, outcome, record) "

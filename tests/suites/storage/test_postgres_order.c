@@ -334,6 +334,26 @@ START_TEST(test_a_slow_commit_does_not_start_a_second_job_and_is_not_skipped)
 }
 END_TEST
 
+/* The changes of such keys remain until their first jobs end. They are more than one poll reads. */
+START_TEST(test_many_keys_with_a_slow_commit_hold_up_no_other_key)
+{
+    static const char many[] =
+        "SELECT count(lambdainvoke.submit('task', '0', delay => '1 hour', order_key => 'a' || i)) "
+        "FROM generate_series(1, 5000) i";
+
+    start_both();
+    send_ordered(&sender, "k", 1);
+    await_all("1 ");
+    EXPECT(app, "BEGIN; SET CONSTRAINTS ALL IMMEDIATE", "");
+    EXPECT(app, many, "5000");
+    EXPECT(other, many, "5000");
+    WAIT_UNTIL(ask_number("SELECT count(*) FROM lambdainvoke.order_change") == 0);
+    EXPECT(app, "COMMIT", "");
+    SUBMIT(other, "'task', '2', order_key => 'z'");
+    WAIT_UNTIL(jobs[2].n_starts == 1);
+}
+END_TEST
+
 START_TEST(test_the_calls_of_earlier_releases_choose_their_own_form_of_submit)
 {
     run_sql(
@@ -475,6 +495,7 @@ Suite *suite_postgres_order(void)
     tcase_add_loop_test(tcase, test_submits_run_in_the_order_of_their_commits, 0, N_LEVELS);
     tcase_add_loop_test(tcase, test_an_open_transaction_delays_no_job, 0, N_LEVELS);
     tcase_add_test(tcase, test_a_slow_commit_does_not_start_a_second_job_and_is_not_skipped);
+    tcase_add_test(tcase, test_many_keys_with_a_slow_commit_hold_up_no_other_key);
     tcase_add_test(tcase, test_the_calls_of_earlier_releases_choose_their_own_form_of_submit);
     tcase_add_test(tcase, test_submit_refuses_a_wrong_order_key);
     tcase_add_test(tcase, test_an_export_lists_the_jobs_of_a_key_in_their_order);
