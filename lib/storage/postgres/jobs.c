@@ -34,13 +34,15 @@ static li_status end_question(lii_pg *q, lane_question *question, PGresult **res
     return status;
 }
 
-/* A parked event is counted and listed as scheduled, so it must not look due. */
+/* A parked event is counted and listed as scheduled, so it must not look due. The engine knows that one in line is parked. */
 static uint64_t shown_due(const lii_pg *q, uint64_t row_due)
 {
     enum { SOON_MS = 1000 };
     uint64_t due_ms = lii_pg_from_db(q, row_due % (uint64_t)LII_PG_PARKED);
     uint64_t now_ms = lii_pg_host_ms(q);
 
+    if (row_due >= (uint64_t)LII_PG_IN_LINE)
+        return due_ms + LI_QUEUE_PARKED_MS;
     return row_due >= (uint64_t)LII_PG_PARKED && due_ms <= now_ms ? now_ms + SOON_MS : due_ms;
 }
 

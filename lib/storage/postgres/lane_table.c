@@ -270,7 +270,7 @@ li_status lii_pg_forget_lane(void *self, uint32_t number)
     return status;
 }
 
-/* The engine does not open a lane if it has too many, or if it has only listed the lane's name. */
+/* The engine does not open a lane whose name it has only listed. */
 void lii_pg_forget_unopened(lii_pg *q)
 {
     uint64_t keys_since_ms = keys_since_of(q);
