@@ -146,13 +146,18 @@ START_TEST(test_a_wrong_tenant_is_refused)
 }
 END_TEST
 
-static inline int32_t send_two_more(li_invocation *invocation, void *environment, void *user)
+static inline int32_t send_three_more(li_invocation *invocation, void *environment, void *user)
 {
+    li_invoke_options none = LI_INVOKE_OPTIONS_INIT;
+
     (void)invocation;
     (void)environment;
     (void)user;
     submit_after("work", "\"inherited\"", HOUR_S);
     submit_after("work@b", "\"named\"", HOUR_S);
+    none.flags = LI_INVOKE_INHERITED_TENANT;
+    none.delay_ms = 1000 * HOUR_S;
+    submit("work", "\"none\"", &none);
     return LI_DONE;
 }
 
@@ -161,12 +166,13 @@ START_TEST(test_a_handlers_sends_inherit_its_tenant)
     li_invoke_options options = LI_INVOKE_OPTIONS_INIT;
 
     become_job_queue();
-    add_function(w.engine, "sender", send_two_more, NULL);
+    add_function(w.engine, "sender", send_three_more, NULL);
     options.tenant = li_z("a");
     submit("sender", "1", &options);
     run_due();
     ck_assert_str_eq(pages_of("work@a", LI_JOB_SCHEDULED, 9), "\"inherited\" |");
     ck_assert_str_eq(pages_of("work@b", LI_JOB_SCHEDULED, 9), "\"named\" |");
+    ck_assert_str_eq(pages_of("work", LI_JOB_SCHEDULED, 1), "\"none\" |\"inherited\" |\"named\" ||");
 }
 END_TEST
 

@@ -363,7 +363,7 @@ li_status li_event_redrive(li_engine *engine, const li_id *id, li_id *new_id, li
         o.qualifier = lii_slice(lane->qualifier, LI_Z);
     if (payload[len])
         o.tenant = lii_slice(payload + len, LI_Z);
-    o.flags = LI_INVOKE_TRUSTED;
+    o.flags = LI_INVOKE_TRUSTED | (o.tenant.ptr ? 0 : LI_INVOKE_INHERITED_TENANT);
     status = li_invoke_event(engine, lane->function->name, lane->function->name_len, payload, len, &o, new_id, err);
     if (status == LI_OK)
         lii_free(&engine->allocator, payload);

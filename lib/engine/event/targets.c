@@ -190,7 +190,7 @@ static li_status submit_record(void *owner, const char *arn, size_t arn_len, con
     h->done = done;
     h->user = user;
     h->engine = engine;
-    options.flags = LI_INVOKE_TRUSTED;
+    options.flags = LI_INVOKE_TRUSTED | LI_INVOKE_INHERITED_TENANT;
     options.trace = trace;
     status = li_event_submit(engine, arn, arn_len, payload, payload_len, &options, handed_over, h, NULL);
     if (status != LI_OK)

@@ -29,11 +29,17 @@ static li_status check_named(li_slice named, li_slice given, li_error *err)
                      LII_TEXT(named), LII_TEXT(given));
 }
 
-/* The engine's own sends only happen to be on a handler's thread. */
+/* A handler that waits may run the engine's own sends and the callbacks of others on its thread. */
+static int may_inherit(const li_invoke_options *o)
+{
+    const uint32_t not_of_thread = LI_INVOKE_INHERITED_TENANT | LII_INVOKE_REDRIVE | LII_INVOKE_TURNS;
+
+    return lii_inside_any() && lii_entered.n_accepting == 0 && !(o->flags & not_of_thread);
+}
+
 li_status lii_tenant_choose(const li_engine *engine, const li_invoke_options *o, li_slice *name,
                             lii_send_tenant *tenant, li_error *err)
 {
-    const uint32_t own_sends = LII_INVOKE_REDRIVE | LII_INVOKE_BOTH_KEYS | LII_INVOKE_TURNS;
     int may_name = engine->keeps_work || (o->flags & LII_INVOKE_REDRIVE);
     li_slice given = o->flags & LI_INVOKE_INHERITED_TENANT ? lii_piece(NULL, 0) : lii_measured(o->tenant);
 
@@ -46,7 +52,7 @@ li_status lii_tenant_choose(const li_engine *engine, const li_invoke_options *o,
         tenant->of_tail = given;
     else if (o->tenant.ptr)
         tenant->of_lane = lii_measured(o->tenant);
-    else if (lii_inside_any() && !(o->flags & own_sends))
+    else if (may_inherit(o))
         tenant->of_lane = tenant_of_thread(engine);
     return LI_OK;
 }

@@ -132,7 +132,7 @@ static li_status submit_row(lii_outbox *box, lii_outbox_row *row, li_error *err)
             "run_at must be NULL or a Unix time in seconds before the year 2200, such as unixepoch() + 60");
     if (row->replaces < 0)
         return lii_error(err, LI_E_VALIDATION, LI_DETAIL_NONE, "replaces", "replaces must be NULL, 0 or 1");
-    options.flags = row->replaces ? LI_INVOKE_REPLACE : 0;
+    options.flags = LI_INVOKE_INHERITED_TENANT | (row->replaces ? LI_INVOKE_REPLACE : 0);
     options.not_before_ms = (uint64_t)(row->run_at * 1000);
     options.unique_key = row->unique_key;
     options.order_key = row->order_key;

@@ -643,8 +643,10 @@ static li_status submit_once(lii_trigger_delivery *d, const li_invoke_options *o
 static li_status submit_event(lii_trigger_delivery *d, li_invoke_options *options)
 {
     li_trigger *t = d->trigger;
-    li_status status = submit_once(d, options);
+    li_status status;
 
+    options->flags |= LI_INVOKE_INHERITED_TENANT; /* only the trigger's name gives a tenant */
+    status = submit_once(d, options);
     if (status != LI_E_FULL || !options->idempotency_key.ptr || lii_engine_is_shared(t->engine))
         return status;
     options->idempotency_key = lii_piece(NULL, 0);
