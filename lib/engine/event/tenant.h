@@ -64,6 +64,7 @@ lii_tenant *lii_tenant_get_locked(li_function *function, li_slice id);
 /* The same for a tenant's lane. For a send, it fails with LI_E_FULL if the queue has too many lanes. */
 li_status lii_tenant_lane_get_locked(lii_lane *lane, li_slice id, int is_send, lii_tenant_lane **out, li_error *err);
 void lii_tenant_release_locked(lii_tenant *tenant);
+void lii_tenant_end_look_locked(lii_tenant *tenant); /* the same, but it does not postpone the tenant's review */
 void lii_tenant_note_use_locked(lii_tenant *tenant);
 /* Writes the tenant of the lane with this number, or "" if it has none. */
 void lii_tenant_of_number(li_engine *engine, uint32_t number, char id[LI_TENANT_MAX + 1]);

@@ -66,6 +66,15 @@ void lii_tenant_release_locked(lii_tenant *tenant)
     lii_tenant_note_use_locked(tenant);
 }
 
+/* A review that has come during the hold must be repeated. */
+void lii_tenant_end_look_locked(lii_tenant *tenant)
+{
+    LII_ASSERT(tenant->n_holds > 0);
+    tenant->n_holds--;
+    if (tenant->review.place == 0)
+        lii_tenant_note_use_locked(tenant);
+}
+
 /* A shared queue cannot tell whether a lane has jobs. This engine knows of some, and needs the lane if it runs them. */
 static int awaits_shared_jobs_locked(const lii_tenant_lane *t)
 {

@@ -54,7 +54,7 @@ void lii_lane_ref_close(lii_lane_ref *ref)
     if (!ref->tenant)
         return;
     pthread_mutex_lock(&ref->lane->engine->lock);
-    lii_tenant_release_locked(ref->tenant);
+    lii_tenant_end_look_locked(ref->tenant);
     pthread_mutex_unlock(&ref->lane->engine->lock);
     ref->tenant = NULL;
 }
@@ -280,7 +280,7 @@ static int counts_as_waiting_locked(const lii_tenant_lane *t, int skips_held)
     return !skips_held || has_overrun || lii_tenant_allows_locked(tenant, 1, &unused) > 0;
 }
 
-/* The hold keeps the tenant in its function's list, and its lanes open. It is no use that delays its review. */
+/* The hold keeps the tenant in its function's list, and its lanes open. */
 uint64_t lii_lane_oldest_due(lii_lane *lane, int skips_held)
 {
     li_engine *engine = lane->engine;
@@ -291,7 +291,6 @@ uint64_t lii_lane_oldest_due(lii_lane *lane, int skips_held)
     pthread_mutex_lock(&engine->lock);
     for (lii_tenant *tenant = lane->function->locked.tenancy->first; tenant; tenant = tenant->next) {
         const lii_tenant_lane *t = tenant->lanes;
-        int had_review = tenant->review.place != 0;
 
         while (t && t->lane != lane)
             t = t->next;
@@ -301,9 +300,7 @@ uint64_t lii_lane_oldest_due(lii_lane *lane, int skips_held)
         pthread_mutex_unlock(&engine->lock);
         oldest_ms = lii_min(oldest_ms, ask_oldest_due(engine, t->number));
         pthread_mutex_lock(&engine->lock);
-        tenant->n_holds--;
-        if (had_review && tenant->review.place == 0)
-            lii_tenant_note_use_locked(tenant);
+        lii_tenant_end_look_locked(tenant);
     }
     pthread_mutex_unlock(&engine->lock);
     return oldest_ms;

@@ -478,6 +478,64 @@ START_TEST(test_a_job_is_found_by_its_unique_key)
 }
 END_TEST
 
+/* ---- forgetting the lanes of tenants */
+
+static li_queue_ops forgetful_ops;
+static li_status (*forget_in_memory)(void *self, uint32_t lane);
+static int n_forgotten;
+
+static li_status count_forgotten(void *self, uint32_t lane)
+{
+    li_status status = forget_in_memory(self, lane);
+
+    n_forgotten += status == LI_OK;
+    return status;
+}
+
+static void use_forgetful_queue(li_engine_options *options)
+{
+    DONE(li_queue_memory_new(NULL, &options->queue));
+    forgetful_ops = *options->queue.ops;
+    forget_in_memory = forgetful_ops.forget_lane;
+    forgetful_ops.forget_lane = count_forgotten;
+    options->queue.ops = &forgetful_ops;
+    n_forgotten = 0;
+}
+
+static void use_queue_that_forgets_nothing(li_engine_options *options)
+{
+    use_forgetful_queue(options);
+    forgetful_ops.forget_lane = NULL;
+}
+
+START_TEST(test_idle_tenants_are_forgotten_although_their_jobs_are_counted)
+{
+    open_storage = use_forgetful_queue;
+    become_job_queue();
+    open_storage = NULL;
+    meet_tenants(0, 10);
+    for (int i = 0; i < 6; i++) {
+        counts_of("work");
+        advance_s(&w, 20);
+    }
+    ck_assert_int_eq(n_forgotten, 10);
+}
+END_TEST
+
+START_TEST(test_a_queue_without_forget_lane_refuses_new_tenants_at_the_limit)
+{
+    open_storage = use_queue_that_forgets_nothing;
+    become_job_queue();
+    open_storage = NULL;
+    DONE(li_config_set(w.engine, "limits.tenants", 3, &why));
+    meet_tenants(0, 3);
+    ck_assert_int_eq(li_invoke_event(w.engine, "work@new", LI_Z, "1", LI_Z, NULL, NULL, &why), LI_E_FULL);
+    check_contains(why.text, "forget_lane");
+    meet_tenants(0, 3);
+    ck_assert_int_eq(worked.n_starts, 6);
+}
+END_TEST
+
 Suite *suite_jobs(void)
 {
     Suite *suite = suite_create("jobs");
@@ -513,6 +571,8 @@ Suite *suite_jobs(void)
     tcase_add_test(tcase, test_a_failed_event_that_cannot_be_stored_stays_in_the_queue);
     tcase_add_loop_test(tcase, test_the_default_timeout_of_jobs_fits_any_queue, 0, 2);
     tcase_add_loop_test(tcase, test_the_short_calls_give_the_engines_default_timeout, 0, 3);
+    tcase_add_test(tcase, test_idle_tenants_are_forgotten_although_their_jobs_are_counted);
+    tcase_add_test(tcase, test_a_queue_without_forget_lane_refuses_new_tenants_at_the_limit);
     suite_add_tcase(suite, tcase);
     return suite;
 }
