@@ -99,6 +99,8 @@ static LII_COLD void count_refused(acceptance *a, li_status status)
         if (status == LI_E_UNKNOWN)
             note_received(a, a->lanes[i], 0, a->now_ns);
     }
+    if (status == LI_E_UNKNOWN && a->tenant_lanes.data)
+        release_tenants(a, 1);
     if (status != LI_E_FULL)
         return;
     pthread_mutex_lock(&engine->lock);

@@ -240,20 +240,22 @@ typedef struct lane_take {
     li_lease *leases;
 } lane_take;
 
-/* Adds to the batch. *is_limited says whether a limit that the queue has checked explains why it got less. */
-static li_status take_number(const lane_take *how, uint32_t number, lii_tenant *tenant, size_t max, int *is_limited)
+/* Adds to the batch. The caller sets the number, the tenant and max. */
+static li_status take_number(const lane_take *how, lii_limited_take *take)
 {
     lii_batch *batch = how->batch;
-    lii_limited_take take = { number, tenant, how->now_ms, how->until_ms, max, how->leases + batch->n, 0, 0 };
     li_status status;
 
+    take->now_ms = how->now_ms;
+    take->until_ms = how->until_ms;
+    take->leases = how->leases + batch->n;
     if (batch->n_claimed > 0)
-        status = lii_shared_limits_take(batch, &take);
+        status = lii_shared_limits_take(batch, take);
     else
-        status = lii_queue_take(batch->lane->engine, number, how->now_ms, how->until_ms, max, take.leases, &take.n);
+        status = lii_queue_take(batch->lane->engine, take->number, how->now_ms, how->until_ms, take->max, take->leases,
+                                &take->n);
     if (status == LI_OK)
-        batch->n += take.n;
-    *is_limited = take.is_limited;
+        batch->n += take->n;
     return status;
 }
 
@@ -263,8 +265,8 @@ static int take_chosen_locked(const lane_take *how, const tenant_take *take, li_
 {
     const lii_tenant_lane *t = take->from;
     li_engine *engine = t->lane->engine;
-    size_t n_before = how->batch->n;
-    int is_limited = 0;
+    lii_limited_take taken = { .number = t->number, .tenant = t->tenant, .max = take->n_claimed };
+    int is_explained;
     uint64_t due_ms = 0;
 
     pthread_mutex_unlock(&engine->lock);
@@ -273,14 +275,15 @@ static int take_chosen_locked(const lane_take *how, const tenant_take *take, li_
         pthread_mutex_lock(&engine->lock);
         return 1;
     }
-    *status = take_number(how, t->number, t->tenant, take->n_claimed, &is_limited);
+    *status = take_number(how, &taken);
     if (*status == LI_OK)
         due_ms = lii_call_next_due(engine, t->number);
-    if (how->batch->n == n_before && due_ms <= how->now_ms && !is_limited)
+    is_explained = taken.is_limited || taken.is_tenant_limited;
+    if (taken.n == 0 && due_ms <= how->now_ms && !is_explained)
         due_ms = lii_engine_steady_ms(engine) + WITHHELD_MS;
     pthread_mutex_lock(&engine->lock);
     note_due_locked(take, due_ms, how->now_ms);
-    return *status == LI_OK && !is_limited;
+    return *status == LI_OK && !taken.is_limited;
 }
 
 /* Quick jobs of several tenants share a batch, unless each take waits for a database. */
@@ -309,10 +312,9 @@ static li_status take_fairly(const lane_take *how, size_t max)
 li_status lii_lane_take(lii_batch *batch, uint64_t now_ms, uint64_t until_ms, size_t max, li_lease *leases)
 {
     const lane_take how = { batch, now_ms, until_ms, leases };
-    int is_limited;
 
     batch->n = 0;
     if (lii_lane_has_tenants(batch->lane))
         return take_fairly(&how, max);
-    return take_number(&how, batch->lane->number, NULL, max, &is_limited);
+    return take_number(&how, &(lii_limited_take){ .number = batch->lane->number, .max = max });
 }

@@ -212,6 +212,7 @@ typedef struct lii_limited_take {
     li_lease *leases;
     size_t n;       /* out */
     int is_limited; /* out: a limit of the function has held events back */
+    int is_tenant_limited;
 } lii_limited_take;
 li_status lii_shared_limits_take(lii_batch *batch, lii_limited_take *take);
 /* Also notes the time since the take in *delay_ms, which engine.lock guards. */

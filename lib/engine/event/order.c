@@ -356,7 +356,6 @@ static void advance_key_locked(li_engine *engine, lii_order_key *key)
 {
     lii_order_state *all = &engine->locked.order;
 
-    key->is_listed = 0;
     while (key->first && has_stored_end(all, key->first))
         free_job_locked(engine, key->first);
     if (!key->first) {

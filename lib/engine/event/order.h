@@ -33,7 +33,7 @@ li_status lii_order_check(const li_engine *engine, const li_invoke_options *opti
  * tail. The claim is added to *claims, for lii_order_settle. */
 li_status lii_order_claim(li_engine *engine, li_queue_event *event, lii_ordered_job **claims, li_error *err);
 void lii_order_settle(li_engine *engine, lii_ordered_job *claims, li_status put); /* the queue has answered */
-int lii_order_awaits_turn(lii_lane *lane, const li_lease *lease); /* 1: it is not first, and was parked again */
+int lii_order_awaits_turn(lii_lane *lane, const li_lease *lease);  /* 1: it is not first, and was parked again */
 void lii_order_end(li_engine *engine, const li_id *ids, size_t n); /* the queue has removed these events */
 /* The first job with the event's order key, if that is another. Otherwise *first is unchanged. */
 void lii_order_first(li_engine *engine, uint32_t number, li_slice key, const li_id *id, li_id *first);

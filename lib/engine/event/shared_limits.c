@@ -32,6 +32,11 @@ static int has_limits(const lii_take_limits *limits)
     return limits->slots > 0 || limits->starts > 0;
 }
 
+static int has_refused(const lii_take_limits *limits)
+{
+    return limits->lacks_slot || limits->rate_ms > 0;
+}
+
 /* Twice the last delay, and some time to spare. It is 0 without a rate. */
 static uint64_t margin_ms_locked(const li_function *function, const lii_take_limits levels[LII_LIMIT_LEVELS])
 {
@@ -127,7 +132,8 @@ li_status lii_shared_limits_take(lii_batch *batch, lii_limited_take *take)
     engine->sharing.ops->limit_takes(NULL);
     if (status == LI_OK && take->n > 0 && own->margin_ms > 0)
         batch->counted = (lii_counted_start){ asked_ns, asked_ns + own->margin_ms * LI_MS_NS };
-    take->is_limited = own->lacks_slot || own->rate_ms > 0;
+    take->is_limited = has_refused(own);
+    take->is_tenant_limited = has_refused(&limits.levels[LII_LIMITS_OF_TENANT]);
     if (own->lacks_slot && give_back_idle_loans(lane->function))
         own->lacks_slot = 0;
     await_limits(lane, take->tenant, &limits);
