@@ -19,8 +19,13 @@ typedef struct failed_job {
 
 static void print_change(const char *op, const char *id, lii_json_value response)
 {
+    char first[LI_ID_TEXT_SIZE];
+
+    jobs_text(response, "waits_for", first, sizeof first);
     if (strcmp(op, "discard") == 0)
         printf("%s discarded\n", id);
+    else if (first[0])
+        printf("%s still waits for the job %s, which has its order key\n", id, first);
     else if (strcmp(op, "run-now") == 0)
         printf("%s is due now\n", id);
     else if (lii_json_field(response, "was_running").type == LII_JSON_TRUE)

@@ -143,6 +143,22 @@ static void print_further_counts(lii_json_value response, int64_t now_ms)
         fprintf(stderr, "The quarantine cannot be read; the subcommand `quarantine` says why.\n");
 }
 
+static void print_paused_tenants(lii_json_value rows)
+{
+    lii_json_value row;
+    lii_json_value name;
+
+    for (size_t at = 0; lii_json_next(rows, &at, NULL, &row);) {
+        lii_json_value names = lii_json_field(row, "paused_tenants");
+
+        for (size_t i = 0; names.type == LII_JSON_ARRAY && lii_json_next(names, &i, NULL, &name);) {
+            printf("Paused tenant: ");
+            cli_print_text(name, LI_QUEUE_LANE_MAX);
+            printf("\n");
+        }
+    }
+}
+
 void jobs_print_counts(lii_json_value response)
 {
     static const char *const states[] = { "due", "scheduled", "retrying", "running", "failed" };
@@ -164,6 +180,7 @@ void jobs_print_counts(lii_json_value response)
             format_span(now_ms - oldest_ms, age);
         printf("  %10s  %s\n", age, lii_json_field(row, "paused").type == LII_JSON_TRUE ? "yes" : "no");
     }
+    print_paused_tenants(rows);
     print_further_counts(response, now_ms);
 }
 

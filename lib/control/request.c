@@ -161,6 +161,23 @@ static void put_control_job(void *user, const li_job *job)
     lii_json_close(&r->out, '}');
 }
 
+static void put_paused_tenants(control_request *r, const char *function)
+{
+    enum { SHOWN_MOST = 100 };
+    lii_buf names;
+
+    lii_buf_init(&names, lii_engine_allocator(r->engine));
+    lii_tenants_list_paused(r->engine, function, SHOWN_MOST, &names);
+    if (names.len > 0) {
+        lii_json_key(&r->out, "paused_tenants");
+        lii_json_open(&r->out, '[');
+        for (size_t at = 0; at < names.len; at += strlen(names.data + at) + 1)
+            lii_json_string(&r->out, names.data + at, LI_Z);
+        lii_json_close(&r->out, ']');
+    }
+    lii_buf_fini(&names);
+}
+
 static void put_control_counts(void *user, const li_job_counts *counts)
 {
     control_request *r = user;
@@ -174,6 +191,7 @@ static void put_control_counts(void *user, const li_job_counts *counts)
     lii_json_member_u64(&r->out, "failed", counts->failed);
     put_control_time(r, "oldest_due_ms", counts->oldest_due_ms);
     put_control_flag(r, "paused", counts->is_paused);
+    put_paused_tenants(r, counts->function);
     lii_json_close(&r->out, '}');
 }
 
@@ -497,9 +515,18 @@ static li_status control_show(control_request *r)
     return li_job_get(r->engine, &r->id, put_control_job, r, &r->err);
 }
 
+static void put_awaited_job(void *user, const li_job *job)
+{
+    static const li_id none;
+
+    if (memcmp(&job->waits_for, &none, sizeof none) != 0)
+        put_control_id(user, "waits_for", &job->waits_for);
+}
+
 static li_status control_run_now(control_request *r)
 {
     put_control_id(r, "id", &r->id);
+    li_job_get(r->engine, &r->id, put_awaited_job, r, NULL);
     return li_job_run_now(r->engine, &r->id, &r->err);
 }
 

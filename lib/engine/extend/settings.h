@@ -149,6 +149,8 @@ li_status lii_tenant_rate_put(li_engine *engine, const char *function, const cha
 int64_t lii_tenant_limit_get(li_engine *engine, const char *function, const char *tenant);
 void lii_tenant_rate_get(li_engine *engine, const char *function, const char *tenant, int64_t *n, uint64_t *period_ms);
 
+void lii_tenants_list_paused(li_engine *engine, const char *function, size_t max, lii_buf *names); /* NAME@TENANT and a NUL each */
+
 /* How far this process is with the wiring of a function. */
 typedef enum lii_stage {
     LII_FUNCTION_UNREGISTERED, /* li_function_register has not given it its handler here */

@@ -29,8 +29,10 @@ static void give_rules_locked(lii_tenant *tenant, const lii_tenant_rules *own)
     const li_function *function = tenant->function;
     lii_tenants_state *all = &function->engine->locked.tenants;
 
-    all->n_with_rules -= (uint64_t)lii_tenant_has_rules(&tenant->own);
-    all->n_with_rules += (uint64_t)lii_tenant_has_rules(own);
+    if (lii_tenant_has_rules(&tenant->own))
+        all->n_with_rules--;
+    if (lii_tenant_has_rules(own))
+        all->n_with_rules++;
     tenant->own = *own;
     if (tenant != function->locked.tenancy->every) {
         look_again_locked(tenant);
@@ -76,6 +78,22 @@ void lii_tenant_rate_get(li_engine *engine, const char *function, const char *te
 
     *n = own.starts > 0 ? (int64_t)own.starts : LI_UNLIMITED;
     *period_ms = own.period_ms;
+}
+
+void lii_tenants_list_paused(li_engine *engine, const char *name, size_t max, lii_buf *names)
+{
+    const li_function *function;
+    const lii_tenant *tenant;
+
+    pthread_mutex_lock(&engine->lock);
+    function = lii_function_lookup_locked(engine, name, strlen(name));
+    for (tenant = function ? lii_tenant_first_locked(function) : NULL; tenant && max > 0; tenant = tenant->next) {
+        if (!tenant->own.is_paused)
+            continue;
+        lii_buf_add(names, tenant->name, strlen(tenant->name) + 1);
+        max--;
+    }
+    pthread_mutex_unlock(&engine->lock);
 }
 
 /* ---- changing */

@@ -174,6 +174,7 @@ class WithWorkers(QueueCase):
         counted = [self.counts(each) for each in (name, "mail@b", "mail@nobody", "mail")]
         self.assertEqual([(row["scheduled"], row["paused"]) for row in counted], [(5, True), (1, False), (0, False), (9, False)])
         self.assertIn(f"\n{name} ", self.jobs("--function", name))
+        self.assertIn(f"\nPaused tenant: {name}\n", self.jobs())
         for function, expected in (name, [LONG_TENANT] * 5), ("mail", [""] * 3 + [LONG_TENANT] * 5 + ["b"]):
             pages = [self.json("list", "--function", function, "--limit", "2")]
             while pages[-1]["cursor"]:
@@ -229,6 +230,7 @@ class WithWorkers(QueueCase):
         self.assertEqual((job["state"], job["tenant"], job["order_key"], job["waits_for"]), ("scheduled", "a", HOSTILE, first))
         self.assertIn(f"\nWaits for   {first}\n", self.jobs("show", retried))
         self.assertNotIn("Waits for", self.jobs("show", first))
+        self.assertIn(f"still waits for the job {first}", self.jobs("run-now", retried))
         self.assertRegex(self.jobs("list", "--function", "webhook"), r"ORDER KEY .*\n\S+  webhook   \(binary\)   scheduled .*\n\S+  webhook   - +retrying")
         for words in ["list"], ["list", "--json"], ["show", retried]:
             self.assertNotRegex(self.jobs(*words), "[\0\x1b\r\u202e\x9b\x7f]|\nState +forged")
