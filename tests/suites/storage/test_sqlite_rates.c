@@ -150,6 +150,65 @@ START_TEST(test_a_removed_function_leaves_no_rate)
 }
 END_TEST
 
+/* ---- tenants */
+
+static void send_for_tenant(const char *name, int n)
+{
+    for (int i = 0; i < n; i++)
+        MUST(li_invoke_event(APP, name, LI_Z, "{}", LI_Z, NULL, NULL, &rig.err));
+}
+
+static const char *const tenant_names[] = { "job@*", "job@a b" };
+
+START_TEST(test_a_tenants_rate_and_limit_end_with_their_lines)
+{
+    MUST(li_jobs_set_rate_limit(APP, tenant_names[_i], 1, HOUR_MS, &rig.err));
+    MUST(li_function_set_option(APP, "job@off", LI_OPTION_CONCURRENCY, 0, NULL, &rig.err));
+    send_for_tenant("job@a b", 3);
+    send_for_tenant("job@off", 1);
+    await_runs(1);
+    restart();
+    await_runs(4);
+    check_contains(watched.log, "job: removed the setting rate of @");
+    check_contains(watched.log, "job: removed the setting concurrency of @off");
+}
+END_TEST
+
+START_TEST(test_a_tenants_rate_that_is_set_at_run_time_stays_until_its_function_is_removed)
+{
+    run_what_is_due();
+    MUST(li_jobs_set_rate_limit(APP, tenant_names[_i], 2, HOUR_MS, &rig.err));
+    restart();
+    send_for_tenant("job@a b", 5);
+    await_runs(2);
+    MUST(li_function_remove(APP, "job", LI_Z, &rig.err));
+    restart();
+    pass_time(MINUTE_MS);
+    await_runs(5);
+}
+END_TEST
+
+static void run_seven_of_a_tenants_ten(void)
+{
+    open_app();
+    MUST(li_jobs_set_rate_limit(APP, "job@*", 10, HOUR_MS, &rig.err));
+    send_for_tenant("job@a", 7);
+    await_runs(7);
+}
+
+START_TEST(test_a_kill_forgets_no_start_of_a_tenant)
+{
+    rig_close();
+    in_killed_process(run_seven_of_a_tenants_ten);
+    open_app();
+    MUST(li_jobs_set_rate_limit(APP, "job@*", 10, HOUR_MS, &rig.err));
+    send_for_tenant("job@a", 10);
+    await_runs(3);
+    pass_time(HOUR_MS + MINUTE_MS);
+    await_runs(10);
+}
+END_TEST
+
 Suite *suite_sqlite_rates(void)
 {
     Suite *suite = suite_create("sqlite_rates");
@@ -165,6 +224,9 @@ Suite *suite_sqlite_rates(void)
     tcase_add_test(tcase, test_an_unchanged_line_writes_nothing);
     tcase_add_test(tcase, test_a_rate_that_is_set_at_run_time_stays_until_it_is_removed);
     tcase_add_test(tcase, test_a_removed_function_leaves_no_rate);
+    tcase_add_loop_test(tcase, test_a_tenants_rate_and_limit_end_with_their_lines, 0, 2);
+    tcase_add_loop_test(tcase, test_a_tenants_rate_that_is_set_at_run_time_stays_until_its_function_is_removed, 0, 2);
+    tcase_add_test(tcase, test_a_kill_forgets_no_start_of_a_tenant);
     suite_add_tcase(suite, tcase);
     return suite;
 }
