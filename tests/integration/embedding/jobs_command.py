@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import itertools
 import json
 import os
 import re
@@ -22,6 +23,7 @@ NOBODY = 65534
 UNKNOWN_ID = "00000000-0000-4000-8000-000000000000"
 HOSTILE = "\x1b[2J\nState       forged\r\u202e\x9b\x7f"
 LONG_TENANT = "a: b@c/".ljust(256, "x")
+SCHEMA_NUMBERS = itertools.count()
 setUpModule = build_program
 
 
@@ -348,7 +350,7 @@ class WithPostgres(WithWorkers):
     def create_queue(self) -> str:
         if not hasattr(WithPostgres, "db"):
             WithPostgres.db = self.enterClassContext(database("-c", "fsync=off"))
-        self.schema = self.id().split("_")[-1]
+        self.schema = f"test_{next(SCHEMA_NUMBERS)}"
         return self.db.uri(f"?schema={self.schema}&password=sesame")
 
     def quarantine_mail(self, damaged: bytes) -> None:
