@@ -13,7 +13,7 @@ enum { LI_LOG_TYPE_NONE = 0, LI_LOG_TYPE_TAIL = 1 };                        /* l
 enum { LI_INVOKE_TRUSTED = 1,                                               /* flags: the payload is known to be JSON */
        LI_INVOKE_WITH_ID = 2,                                               /* a synchronous call uses request_id as its request ID */
        LI_INVOKE_REPLACE = 4,                                               /* an event replaces the one with its unique_key */
-       LI_INVOKE_INHERITED_TENANT = 8 }; /* tenant replaces the one that a job would inherit, also if it is {NULL, 0} */
+       LI_INVOKE_INHERITED_TENANT = 8 }; /* tenant, even {NULL, 0}, is what a job inherits. Other engines ignore it then */
 enum { LI_IDEMPOTENCY_KEY_MAX = 256, LI_TENANT_MAX = 256 };
 enum { LI_FUNCTION_ERROR_NONE = 0, LI_FUNCTION_ERROR_UNHANDLED = 1, LI_FUNCTION_ERROR_HANDLED = 2 };
 

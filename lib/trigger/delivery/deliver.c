@@ -645,7 +645,8 @@ static li_status submit_event(lii_trigger_delivery *d, li_invoke_options *option
     li_trigger *t = d->trigger;
     li_status status;
 
-    options->flags |= LI_INVOKE_INHERITED_TENANT; /* only the trigger's name gives a tenant */
+    if (!options->tenant.ptr) /* a handler on this thread must not give it one */
+        options->flags |= LI_INVOKE_INHERITED_TENANT;
     status = submit_once(d, options);
     if (status != LI_E_FULL || !options->idempotency_key.ptr || lii_engine_is_shared(t->engine))
         return status;
