@@ -55,7 +55,7 @@ enum {
 enum { LI_QUEUE_LANE_MAX = 450 }; /* the bytes of a lane's name */
 
 /* An event that waits for another is parked: this is added to its due_ms, and subtracted when its turn has come. */
-#define LI_QUEUE_PARKED_MS (UINT64_C(1) << 50)
+#define LI_QUEUE_PARKED_MS 1125899906842624u /* 2^50 */
 
 /* A leased event: header and bytes belong to the queue and stay where they are until ack, delay or release. */
 typedef struct li_lease {

@@ -76,7 +76,7 @@ static inline int li_cqt_crash_if_durable(li_cq *t)
 /* ---- the rule "tenant-lanes" */
 
 typedef struct li_cqt_names {
-    char names[2][LI_QUEUE_LANE_MAX + 1];
+    char names[2][LI_QUEUE_LANE_MAX + 2]; /* one more avoids padding */
     uint32_t n_listed;
 } li_cqt_names;
 
