@@ -183,6 +183,7 @@ struct li_engine {
         lii_targets_state targets;       /* event/targets.c */
         lii_lanes_state lanes;           /* event/lane.c */
         lii_tenants_state tenants;       /* event/tenants.c */
+        uint64_t n_set_tenants;          /* settings/tenant_settings.c: those with settings of their own */
         lii_order_state order;           /* event/order.c */
         lii_looks_state looks;           /* event/stalls.c */
         lii_outbox_state outbox;         /* feeder.c writes it for event/stalls.c */

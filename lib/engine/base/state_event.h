@@ -96,7 +96,6 @@ typedef struct lii_tenants_state {
     lii_lane_number *numbers;
     size_t n_numbers;
     uint64_t n_lanes;
-    uint64_t n_with_rules;
 } lii_tenants_state;
 
 /* The member locked.order. */

@@ -27,12 +27,12 @@ static void look_again_locked(lii_tenant *tenant)
 static void give_rules_locked(lii_tenant *tenant, const lii_tenant_rules *own)
 {
     const li_function *function = tenant->function;
-    lii_tenants_state *all = &function->engine->locked.tenants;
+    li_engine *engine = function->engine;
 
     if (lii_tenant_has_rules(&tenant->own))
-        all->n_with_rules--;
+        engine->locked.n_set_tenants--;
     if (lii_tenant_has_rules(own))
-        all->n_with_rules++;
+        engine->locked.n_set_tenants++;
     tenant->own = *own;
     if (tenant != function->locked.tenancy->every) {
         look_again_locked(tenant);
@@ -105,7 +105,7 @@ static li_status change_rules_locked(lii_tenant *tenant, tenant_setting which, c
                                      li_error *err)
 {
     li_engine *engine = tenant->function->engine;
-    int is_full = engine->locked.tenants.n_with_rules >= (uint64_t)LII_CONFIG(engine, tenants);
+    int is_full = engine->locked.n_set_tenants >= (uint64_t)LII_CONFIG(engine, tenants);
     lii_tenant_rules own = tenant->own;
     li_status status;
 
