@@ -106,6 +106,7 @@ LISTINGS = {
 # The services that the drill does not run, by page and file, with the reason.
 LEFT_OUT = {
     ("man/guide/running-a-queue.md", "shop.cc"): "its handlers fail and hang on purpose, so that the guide has jobs to repair",
+    ("man/guide/tenants-and-order.md", "worker.cc"): "it serves as the worker of outbox.md does, and differs only in its limits",
 }
 
 
