@@ -146,13 +146,16 @@ static li_status order_key_told(void *user, const li_event_header *header, const
 {
     importer *m = user;
     li_slice stored = lii_tail_seek(tail, header->tail_len, LI_TAIL_ORDER_PLACE);
+    li_slice key = lii_tail_seek(tail, header->tail_len, LI_TAIL_ORDER_KEY);
     uint64_t place = 0;
 
+    if (!key.ptr)
+        return m->status;
     if (stored.len == sizeof place)
         memcpy(&place, stored.ptr, sizeof place);
     if (place > m->last_place)
         m->last_place = place;
-    claim_key(m, LI_TAIL_ORDER_KEY, header->lane, lii_tail_seek(tail, header->tail_len, LI_TAIL_ORDER_KEY));
+    claim_key(m, LI_TAIL_ORDER_KEY, header->lane, key);
     return m->status;
 }
 
