@@ -43,7 +43,7 @@ class context
     {
         return li_invocation_get_attempt(invocation_);
     }
-    /* The job's tenant, or the ID of Lambda's tenant isolation. It is empty if there is none. */
+    /* The job's tenant, or the ID of Lambda's tenant isolation. It is empty without one. */
     std::string_view tenant() const
     {
         const char *id = li_invocation_get_tenant(invocation_);

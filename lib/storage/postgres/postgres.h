@@ -504,7 +504,7 @@ struct lii_pg {
         lii_pg_lane *lanes;
         size_t n_lanes;
         size_t cap_lanes;
-        uint32_t free_lane;    /* a forgotten lane's number + 1; 0: there is none */
+        uint32_t free_lane;    /* a forgotten lane's number + 1; 0: none is free */
         size_t n_unopened;     /* lanes of tenants that the engine has not asked for */
         size_t n_kept_credits; /* lanes with tenant.has_kept_credit */
         uint64_t n_puts;
