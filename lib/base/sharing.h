@@ -57,7 +57,7 @@ typedef struct lii_sharing_ops {
     /* Adds the events of all tenants of a function to counts, with one query. */
     li_status (*count_tenants)(void *self, const char *function, uint64_t now_ms, li_queue_counts *counts);
     /* Finds the function's first lane of a tenant from lane->position on that has an event in a state (LI_JOB_*; 0: any).
-     * The method lane then gives a number that works at once. LI_E_NOT_FOUND: there is none. */
+     * The method lane then gives a number that works at once. LI_E_NOT_FOUND: no such lane exists. */
     li_status (*next_tenant_lane)(void *self, const char *function, int32_t state, uint64_t now_ms,
                                   lii_shared_lane *lane);
     /* Brings li_queue_ops.stats up to date with what other processes have finished, unless the queue is large. */
@@ -106,6 +106,10 @@ typedef struct lii_sharing {
     lii_dates dates;
     lii_quarantine quarantine;
     lii_outbox_view outbox;
+    struct { /* the method check cannot tell a full quota, which still stores acks, from a full disk */
+        int (*are_unstored)(void *self); /* the last commit has left acks or delays for a later one; may be NULL */
+        void *self;
+    } ends;
 } lii_sharing;
 
 /* A queue of this library calls it first in its open, and may then read every member of the host. */

@@ -371,6 +371,15 @@ static void advance_key_locked(li_engine *engine, lii_order_key *key)
         release_first_locked(engine, key->first);
 }
 
+static int has_stored_ends(li_engine *engine)
+{
+    const lii_sharing *sharing = &engine->sharing;
+
+    if (sharing->ends.are_unstored && sharing->ends.are_unstored(sharing->ends.self))
+        return 0;
+    return !lii_queue_cannot_write(engine);
+}
+
 /* Opens the lock. Returns 0 if the queue cannot store the ends. */
 static int flush_ends_locked(li_engine *engine)
 {
@@ -381,7 +390,7 @@ static int flush_ends_locked(li_engine *engine)
         return 1;
     pthread_mutex_unlock(&engine->lock);
     lii_engine_flush_queue(engine);
-    has_stored = !lii_queue_cannot_write(engine);
+    has_stored = has_stored_ends(engine);
     pthread_mutex_lock(&engine->lock);
     return has_stored;
 }
@@ -421,7 +430,7 @@ static void release_next_jobs(lii_timer *timer)
 
 /* ---- opening and closing */
 
-/* A job that was imported from a shared queue has no place, and keeps the order in which it is reported. */
+/* A job that was imported from a shared queue lacks LI_TAIL_ORDER_PLACE, and keeps the order in which it is reported. */
 li_status lii_order_restore(void *user, const li_event_header *header, const char *tail)
 {
     li_engine *engine = user;

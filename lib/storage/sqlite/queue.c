@@ -108,10 +108,22 @@ static void expire_locked(lii_sq *q, lii_sq_lane *lane, uint64_t now_ms)
 
 /* ---- opening */
 
+static int has_unstored_ends(void *self)
+{
+    lii_sq *q = self;
+    int is_failing;
+
+    pthread_mutex_lock(&q->lock);
+    is_failing = q->locked.is_failing;
+    pthread_mutex_unlock(&q->lock);
+    return is_failing;
+}
+
 static li_status queue_open(void *self, const li_queue_host *host, li_error *err)
 {
     lii_sq *q = self;
     li_status status = lii_queue_host_check(host, err);
+    lii_sharing *sharing;
 
     if (status != LI_OK)
         return status;
@@ -124,8 +136,12 @@ static li_status queue_open(void *self, const li_queue_host *host, li_error *err
     if (status != LI_OK)
         return status;
     q->host = host;
-    if (lii_sharing_of(host))
-        lii_sharing_of(host)->outbox = (lii_outbox_view){ lii_sq_outbox_read, q };
+    sharing = lii_sharing_of(host);
+    if (sharing) {
+        sharing->outbox = (lii_outbox_view){ lii_sq_outbox_read, q };
+        sharing->ends.are_unstored = has_unstored_ends;
+        sharing->ends.self = q;
+    }
     status = lii_sq_load(q, err);
     if (status != LI_OK)
         q->host = NULL;

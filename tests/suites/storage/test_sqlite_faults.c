@@ -471,6 +471,47 @@ START_TEST(test_rel_25_a_full_disk_refuses_accepts_finishes_the_rest_and_goes_on
 }
 END_TEST
 
+static int n_ordered_runs;
+
+static int32_t fill_disk_at_first_run(li_invocation *invocation, void *environment, void *user)
+{
+    (void)invocation;
+    (void)environment;
+    (void)user;
+    if (n_ordered_runs++ == 0)
+        disk_fails("pwrite", 1, ENOSPC, 1);
+    return LI_DONE;
+}
+
+/* Otherwise a kill would run the first job again after the second. */
+START_TEST(test_a_full_disk_starts_no_job_of_an_order_key_before_the_previous_end_is_stored)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    li_invoke_options ordered = LI_INVOKE_OPTIONS_INIT;
+    li_sqlite_options file = LI_SQLITE_OPTIONS_INIT;
+    li_engine *engine;
+    li_io io;
+
+    ck_assert_int_eq(li_faulty_io(disk, NULL, &io), LI_OK);
+    file.path = li_z(path);
+    file.io = &io;
+    ck_assert_int_eq(li_sqlite_open(&file, &options.queue, &options.store, NULL), LI_OK);
+    ck_assert_int_eq(li_jobs_open(&engine, NULL, NULL, NULL, &options, NULL), LI_OK);
+    add_function(engine, "fn", fill_disk_at_first_run, NULL);
+    ordered.order_key = li_z("k");
+    for (int i = 0; i < 2; i++)
+        ck_assert_int_eq(li_invoke_event(engine, "fn", LI_Z, "1", LI_Z, &ordered, NULL, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_run_until_idle(engine, NULL), LI_OK);
+    ck_assert_int_eq(n_ordered_runs, 1);
+    li_faulty_clear(disk);
+    while (n_ordered_runs < 2) {
+        usleep(10000);
+        ck_assert_int_eq(li_engine_run_until_idle(engine, NULL), LI_OK);
+    }
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+}
+END_TEST
+
 static void copy_schema_1(void)
 {
     FILE *in = fopen("tests/data/schema-1.db", "rb"), *out = fopen(path, "wb");
@@ -651,6 +692,7 @@ Suite *suite_sqlite_faults(void)
     tcase_add_test(tcase, test_rel_102_an_io_that_cannot_be_used_is_ended_and_leaves_no_file);
     tcase_add_test(tcase, test_rel_24_a_failed_sync_makes_the_queue_read_only_until_it_is_opened_again);
     tcase_add_test(tcase, test_rel_25_a_full_disk_refuses_accepts_finishes_the_rest_and_goes_on_by_itself);
+    tcase_add_test(tcase, test_a_full_disk_starts_no_job_of_an_order_key_before_the_previous_end_is_stored);
     suite_add_tcase(suite, tcase);
     return suite;
 }
