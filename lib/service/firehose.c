@@ -3,22 +3,46 @@
 
 enum { ANSWER_MAX = 6291456 };
 
-/* The answer's record of an id: 1 exactly one, with a result that there is; 0 else. */
-static int find_record(lii_json_value list, lii_json_value id, lii_json_value *record)
-{
-    lii_json_value entry, other, result;
-    size_t at = 0;
-    int n = 0;
+/* The records of a function's response. */
+typedef struct response {
+    lii_json_value *records; /* the type is NONE if another record has the same recordId */
+    lii_table by_id;         /* a recordId, as the response writes it, leads into that array */
+} response;
 
-    while (lii_json_next(list, &at, NULL, &entry)) {
-        other = lii_json_get(entry, "recordId", LI_Z);
-        if (other.len == id.len && other.type == id.type && memcmp(other.ptr, id.ptr, id.len) == 0) {
-            *record = entry;
-            n++;
-        }
+static li_status index_records(response *r, lii_json_value list)
+{
+    lii_json_value record;
+    size_t at = 0, n = 0;
+
+    while (lii_json_next(list, &at, NULL, &record))
+        n++;
+    r->records = lii_calloc(r->by_id.allocator, n + 1, sizeof *r->records);
+    if (!r->records)
+        return LI_E_NOMEM;
+    at = 0;
+    for (lii_json_value *next = r->records; lii_json_next(list, &at, NULL, next); next++) {
+        lii_json_value id = lii_json_field(*next, "recordId");
+        void *earlier = NULL;
+
+        if (id.type != LII_JSON_STRING)
+            continue;
+        if (lii_table_put(&r->by_id, id.ptr, id.len, next, &earlier) != LI_OK)
+            return LI_E_NOMEM;
+        if (earlier)
+            next->type = LII_JSON_NONE;
     }
-    if (n != 1)
+    return LI_OK;
+}
+
+/* Returns 1 if the response has exactly one record with that ID, and its result is valid. */
+static int find_record(const response *r, lii_json_value id, lii_json_value *record)
+{
+    const lii_json_value *found = lii_table_get(&r->by_id, id.ptr, id.len);
+    lii_json_value result;
+
+    if (!found || found->type == LII_JSON_NONE)
         return 0;
+    *record = *found;
     result = lii_json_get(*record, "result", LI_Z);
     if (lii_json_text_is(result, "Ok", LI_Z))
         return lii_json_get(*record, "data", LI_Z).type == LII_JSON_STRING;
@@ -41,8 +65,8 @@ static void write_failed(lii_json_writer *w, const li_trigger *t, const lii_occu
     (void)o;
 }
 
-/* The batch as it goes on: records that came back well, and those that failed. */
-static void divide(const li_trigger *t, const lii_occurrence *o, lii_json_value answered, const char *whole_code,
+/* Writes the transformed records and the failed ones. With whole_code all have failed, and `answered` is NULL. */
+static void divide(const li_trigger *t, const lii_occurrence *o, const response *answered, const char *whole_code,
                    uint32_t attempts, lii_reaction *a)
 {
     lii_json_value records = lii_occurrence_get(o, "records"), record, found;
@@ -78,25 +102,49 @@ static void divide(const li_trigger *t, const lii_occurrence *o, lii_json_value 
     a->verdict = n_failed > 0 ? "partly-failed" : "ok";
 }
 
+/* The error code of an invocation that has no usable response, or NULL. */
+static const char *failure_of(li_status status, const li_invoke_result *result)
+{
+    if (status == LI_E_TIMEOUT)
+        return "Lambda.FunctionTimedOut";
+    if (status != LI_OK)
+        return "Lambda.InvokeFailed";
+    if (result->payload_len > ANSWER_MAX)
+        return "Lambda.ResponseTooLarge";
+    return result->function_error != LI_FUNCTION_ERROR_NONE ? "Lambda.FunctionError" : NULL;
+}
+
+/* Fails all records, and asks for another attempt. */
+static void fail_batch(const li_trigger *t, const lii_occurrence *o, const char *code, lii_reaction *a)
+{
+    divide(t, o, NULL, code, (uint32_t)lii_option_number(t, "retries") + 1, a);
+    a->verdict = "failed";
+    a->again = 1;
+}
+
 static void answer(const li_trigger *t, const lii_occurrence *o, li_status status, const li_invoke_result *result,
                    lii_reaction *a)
 {
+    const char *failure = failure_of(status, result);
     lii_json_value list;
+    response r;
 
-    memset(&list, 0, sizeof list);
-    if (status != LI_OK || result->function_error != LI_FUNCTION_ERROR_NONE || result->payload_len > ANSWER_MAX) {
-        divide(t, o, list,
-               status == LI_E_TIMEOUT ? "Lambda.FunctionTimedOut"
-               : status != LI_OK      ? "Lambda.InvokeFailed"
-               : result->payload_len > ANSWER_MAX ? "Lambda.ResponseTooLarge"
-                                                  : "Lambda.FunctionError",
-               (uint32_t)lii_option_number(t, "retries") + 1, a);
-        a->verdict = "failed";
-        a->again = 1;
+    if (failure) {
+        fail_batch(t, o, failure, a);
         return;
     }
     list = lii_json_get(lii_json_root(result->payload, result->payload_len), "records", LI_Z);
-    divide(t, o, list, list.type == LII_JSON_ARRAY ? NULL : "Lambda.JsonProcessingException", 1, a);
+    if (list.type != LII_JSON_ARRAY) {
+        divide(t, o, NULL, "Lambda.JsonProcessingException", 1, a);
+        return;
+    }
+    lii_table_init(&r.by_id, lii_engine_allocator(t->engine));
+    if (index_records(&r, list) == LI_OK)
+        divide(t, o, &r, NULL, 1, a);
+    else
+        fail_batch(t, o, "Lambda.InvokeFailed", a);
+    lii_free(lii_engine_allocator(t->engine), r.records);
+    lii_table_fini(&r.by_id);
 }
 
 li_status lii_firehose_check(lii_json_value object, li_error *err)

@@ -369,6 +369,42 @@ START_TEST(test_trg_122_a_full_buffer_does_not_wait)
 }
 END_TEST
 
+static int32_t return_the_event(li_invocation *invocation, void *environment, void *user)
+{
+    size_t len;
+    const char *event = li_invocation_get_payload(invocation, &len);
+
+    (void)environment;
+    (void)user;
+    li_invocation_respond(invocation, event, len);
+    return LI_DONE;
+}
+
+static void note_verdict(void *user, const li_trigger_answer *answer)
+{
+    *(const char **)user = strcmp(answer->verdict, "ok") == 0 ? "ok" : "another";
+}
+
+/* A search of the response for each record would take minutes. */
+START_TEST(test_trg_123_a_batch_of_many_small_records_comes_back_whole)
+{
+    enum { N = 40000 };
+    char *text = malloc((size_t)N * 64);
+    int len = sprintf(text, "{\"deliveryStream\":\"d\",\"records\":[");
+    const char *verdict = "none";
+
+    for (int i = 0; i < N; i++)
+        len += sprintf(text + len, "{\"recordId\":\"%d\",\"data\":\"YQ==\",\"result\":\"Ok\"},", i);
+    sprintf(text + len - 1, "]}");
+    add_function(w.engine, "mirror", return_the_event, NULL);
+    add_trigger(&w, "firehose", "mirror", "f", "{\"deliveryStream\":\"d\",\"bufferInterval\":0}");
+    ck_assert_int_eq(li_trigger_occur_begin(w.engine, "firehose", LI_Z, text, LI_Z, note_verdict, &verdict, NULL), LI_OK);
+    ck_assert_int_eq(li_engine_run_until_idle(w.engine, NULL), LI_OK);
+    ck_assert_str_eq(verdict, "ok");
+    free(text);
+}
+END_TEST
+
 START_TEST(test_trg_123_failed_records_go_to_the_output_for_them)
 {
     li_local_queue *queue = add_queue(w.engine, "failed");
@@ -785,6 +821,7 @@ Suite *suite_trigger_react(void)
     tcase_add_test(c, test_trg_122_123_a_failed_batch_is_tried_four_times);
     tcase_add_test(c, test_trg_122_a_buffer_waits_for_its_interval_and_each_producer_hears_of_its_own);
     tcase_add_test(c, test_trg_122_a_full_buffer_does_not_wait);
+    tcase_add_test(c, test_trg_123_a_batch_of_many_small_records_comes_back_whole);
     tcase_add_test(c, test_trg_123_failed_records_go_to_the_output_for_them);
     tcase_add_test(c, test_trg_122_a_stream_whose_trigger_has_gone_tells_its_producers);
     tcase_add_test(c, test_trg_120_121_a_state_gets_the_answer_or_an_error_by_name);
