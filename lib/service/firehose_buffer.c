@@ -417,6 +417,14 @@ static batch_part *part_new(li_engine *engine, lii_json_value object, li_trigger
     return NULL;
 }
 
+/* The buffer is in memory. A sender that gets no result could not tell that a restart has lost its records. */
+static int64_t interval_for(const li_trigger *t, int gets_result)
+{
+    if (!gets_result && lii_engine_keeps_work(t->engine))
+        return 0;
+    return lii_option_number(t, "bufferInterval");
+}
+
 li_status lii_firehose_begin(li_engine *engine, lii_json_value object, li_trigger_answered done, void *user, uint64_t *n_matched,
                              li_error *err)
 {
@@ -435,7 +443,7 @@ li_status lii_firehose_begin(li_engine *engine, lii_json_value object, li_trigge
     if (status == LI_OK && (p = part_new(engine, object, done, user)) == NULL)
         status = LI_E_NOMEM;
     if (status == LI_OK) {
-        interval_s = lii_option_number(t, "bufferInterval");
+        interval_s = interval_for(t, done != NULL);
         status = interval_s > 0 ? buffer(t, p, (uint64_t)interval_s) : send(engine, lii_option_text(t, "deliveryStream"), p, err);
         if (status != LI_OK)
             part_free(lii_engine_allocator(engine), p);

@@ -440,6 +440,27 @@ START_TEST(test_trg_122_a_stream_whose_trigger_has_gone_tells_its_producers)
 }
 END_TEST
 
+START_TEST(test_trg_122_a_job_queue_buffers_only_for_a_sender_that_gets_the_result)
+{
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    static told one;
+
+    ck_assert_int_eq(li_engine_free(w.engine), LI_OK);
+    options.clock = w.clock;
+    ck_assert_int_eq(li_jobs_open(&w.engine, NULL, NULL, NULL, &options, NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(w.engine, NULL), LI_OK);
+    add_function(w.engine, "keeper", keep_event, &kept);
+    add_trigger(&w, "firehose", "keeper", "f", "{\"deliveryStream\":\"d\"}");
+    happen(&w, "firehose", batch);
+    ck_assert_int_eq(kept.runs, 1);
+    put("1", &one);
+    ck_assert_int_eq(kept.runs, 1);
+    advance_s(&w, 60);
+    ck_assert_int_eq(kept.runs, 2);
+    ck_assert_int_eq(one.n, 1);
+}
+END_TEST
+
 START_TEST(test_trg_120_121_a_state_gets_the_answer_or_an_error_by_name)
 {
     static const char *const task = "{\"stateMachine\":\"m\",\"input\":{\"a\":1.0}}";
@@ -824,6 +845,7 @@ Suite *suite_trigger_react(void)
     tcase_add_test(c, test_trg_123_a_batch_of_many_small_records_comes_back_whole);
     tcase_add_test(c, test_trg_123_failed_records_go_to_the_output_for_them);
     tcase_add_test(c, test_trg_122_a_stream_whose_trigger_has_gone_tells_its_producers);
+    tcase_add_test(c, test_trg_122_a_job_queue_buffers_only_for_a_sender_that_gets_the_result);
     tcase_add_test(c, test_trg_120_121_a_state_gets_the_answer_or_an_error_by_name);
     tcase_add_test(c, test_trg_75_a_custom_resource_has_texts_and_its_service_token);
     suite_add_tcase(s, c);
