@@ -149,10 +149,10 @@ static void answer(const li_trigger *t, const lii_occurrence *o, li_status statu
 
 li_status lii_firehose_check(lii_json_value object, li_error *err)
 {
-    lii_json_value record, id;
+    lii_json_value records = lii_json_field(object, "records"), record, id;
     size_t at = 0, n = 0;
 
-    while (lii_json_next(lii_json_get(object, "records", LI_Z), &at, NULL, &record)) {
+    while (lii_json_next(records, &at, NULL, &record)) {
         id = lii_json_get(record, "recordId", LI_Z);
         if ((id.type != LII_JSON_NONE && id.type != LII_JSON_STRING) || lii_json_get(record, "data", LI_Z).type != LII_JSON_STRING)
             return lii_occurrence_wrong("records", err, "each record must have base64-encoded data, and its recordId must be a string");

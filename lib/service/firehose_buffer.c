@@ -137,7 +137,7 @@ static void advance(cursor *c)
 
 static void divide(const batch_part *p, cursor *good, cursor *failed, lii_buf *out, int *n_failed)
 {
-    lii_json_value record, id;
+    lii_json_value records = { NULL, 0, LII_JSON_NONE }, record, id;
     lii_json_writer w;
     lii_buf mine, bad;
     size_t at = 0;
@@ -147,11 +147,13 @@ static void divide(const batch_part *p, cursor *good, cursor *failed, lii_buf *o
     lii_buf_add_byte(&mine, '[');
     lii_buf_add(&mine, p->records.data, p->records.len);
     lii_buf_add_byte(&mine, ']');
+    if (mine.status == LI_OK)
+        records = lii_json_root(mine.data, mine.len);
     lii_json_begin(&w, out);
     lii_json_open(&w, '{');
     lii_json_key(&w, "records");
     lii_json_open(&w, '[');
-    while (mine.status == LI_OK && lii_json_next(lii_json_root(mine.data, mine.len), &at, NULL, &record)) {
+    while (lii_json_next(records, &at, NULL, &record)) {
         id = lii_json_get(record, "recordId", LI_Z);
         if (good->has && is_id(lii_json_get(good->now, "recordId", LI_Z), id)) {
             lii_json_raw(&w, good->now.ptr, good->now.len);
@@ -392,6 +394,7 @@ static batch_part *part_new(li_engine *engine, lii_json_value object, li_trigger
     const li_allocator *allocator = lii_engine_allocator(engine);
     batch_part *p = lii_calloc(allocator, 1, sizeof *p);
     lii_json_value record, source = lii_json_get(object, "sourceKinesisStreamArn", LI_Z);
+    lii_json_value records = lii_json_field(object, "records");
     size_t at = 0;
 
     if (!p)
@@ -405,7 +408,7 @@ static batch_part *part_new(li_engine *engine, lii_json_value object, li_trigger
         lii_buf_add(&p->source, source.ptr, source.len);
         lii_buf_add_byte(&p->source, ',');
     }
-    while (lii_json_next(lii_json_get(object, "records", LI_Z), &at, NULL, &record)) {
+    while (lii_json_next(records, &at, NULL, &record)) {
         lii_buf_add(&p->records, ",", p->records.len > 0);
         write_record(engine, record, &p->records);
         p->n_records++;

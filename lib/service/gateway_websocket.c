@@ -15,6 +15,8 @@ static li_status keep_handshake(lii_occurrence *o, lii_buf *texts, lii_buf *targ
 {
     li_http_occurrence request = LI_HTTP_OCCURRENCE_INIT;
     li_trigger_header headers[LII_HTTP_HEADERS];
+    lii_json_value given_headers = lii_occurrence_get(o, "headers");
+    lii_json_value query = lii_occurrence_get(o, "queryStringParameters");
     lii_json_value key, value;
     lii_arena arena;
     size_t at = 0;
@@ -22,13 +24,13 @@ static li_status keep_handshake(lii_occurrence *o, lii_buf *texts, lii_buf *targ
     if (lii_buf_reserve(texts, o->json.len) != LI_OK)
         return LI_E_NOMEM;
     arena.at = texts->data;
-    while (request.n_headers < LII_HTTP_HEADERS && lii_json_next(lii_occurrence_get(o, "headers"), &at, &key, &value))
+    while (request.n_headers < LII_HTTP_HEADERS && lii_json_next(given_headers, &at, &key, &value))
         if (key.type == LII_JSON_STRING && value.type == LII_JSON_STRING) {
             headers[request.n_headers].name = lii_arena_text(&arena, key);
             headers[request.n_headers++].value = lii_arena_text(&arena, value);
         }
     lii_buf_add_z(target, "/?");
-    for (at = 0; lii_json_next(lii_occurrence_get(o, "queryStringParameters"), &at, &key, &value);)
+    for (at = 0; lii_json_next(query, &at, &key, &value);)
         if (key.type == LII_JSON_STRING && value.type == LII_JSON_STRING) {
             lii_percent_encode(target, lii_arena_text(&arena, key), LII_UNRESERVED);
             lii_buf_add_byte(target, '=');

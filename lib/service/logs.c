@@ -134,6 +134,7 @@ static void write_event(lii_json_writer *w, const lii_occurrence *o, lii_json_va
 static void write_document(const li_trigger *t, const lii_occurrence *o, lii_buf *out)
 {
     lii_json_value group = lii_occurrence_get(o, "logGroup"), stream = lii_occurrence_get(o, "logStream"), event;
+    lii_json_value events = lii_occurrence_get(o, "logEvents");
     li_slice name = lii_option_text(t, "filterName");
     lii_json_writer w;
     size_t at = 0, place = 0;
@@ -151,7 +152,7 @@ static void write_document(const li_trigger *t, const lii_occurrence *o, lii_buf
     lii_json_close(&w, ']');
     lii_json_key(&w, "logEvents");
     lii_json_open(&w, '[');
-    while (lii_json_next(lii_occurrence_get(o, "logEvents"), &at, NULL, &event)) {
+    while (lii_json_next(events, &at, NULL, &event)) {
         if (takes(t, o, place, &m))
             write_event(&w, o, event, &m, place);
         place++;

@@ -226,6 +226,7 @@ static li_status read_fifo(const lii_occurrence *o, message *m, li_error *err)
 static li_status read(lii_occurrence *o, li_error *err)
 {
     lii_json_value structure = lii_occurrence_get(o, "messageStructure"), key, value;
+    lii_json_value attributes = get(o, "messageAttributes", "MessageAttributes");
     message *m = lii_calloc(lii_engine_allocator(o->engine), 1, sizeof *m + (structure.type == LII_JSON_NONE ? 1 : 3) * (size_t)o->json.len + 1);
     li_status status = LI_OK;
     lii_arena arena;
@@ -246,7 +247,7 @@ static li_status read(lii_occurrence *o, li_error *err)
     m->fifo.group = lii_arena_text(&arena, lii_occurrence_get(o, "messageGroupId"));
     m->fifo.deduplication_id = lii_arena_text(&arena, lii_occurrence_get(o, "messageDeduplicationId"));
     m->is_fifo = lii_is_fifo_name(m->topic);
-    while (status == LI_OK && lii_json_next(get(o, "messageAttributes", "MessageAttributes"), &at, &key, &value))
+    while (status == LI_OK && lii_json_next(attributes, &at, &key, &value))
         status = read_attribute(m, &arena, key, value, err);
     if (status == LI_OK && lii_json_text_is(structure, "json", LI_Z))
         status = choose(m, &arena, err);
