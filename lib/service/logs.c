@@ -43,20 +43,29 @@ typedef struct messages {
     li_slice texts[];
 } messages;
 
+li_status lii_logs_count(lii_json_value events, size_t *n, li_error *err)
+{
+    lii_json_value event;
+    size_t at = 0;
+
+    for (*n = 0; lii_json_next(events, &at, NULL, &event); ++*n)
+        if (lii_json_get(event, "message", LI_Z).type != LII_JSON_STRING)
+            return lii_occurrence_wrong("logEvents", err, "each log event must have a message");
+    if (*n == 0)
+        return lii_occurrence_wrong("logEvents", err, "at least one log event is required");
+    return LI_OK;
+}
+
 static li_status read(lii_occurrence *o, li_error *err)
 {
     lii_json_value list = lii_occurrence_get(o, "logEvents"), event;
     size_t at = 0, n = 0;
+    li_status status = lii_logs_count(list, &n, err);
     lii_arena arena;
     messages *m;
 
-    while (lii_json_next(list, &at, NULL, &event)) {
-        if (lii_json_get(event, "message", LI_Z).type != LII_JSON_STRING)
-            return lii_occurrence_wrong("logEvents", err, "each log event must have a message");
-        n++;
-    }
-    if (n == 0)
-        return lii_occurrence_wrong("logEvents", err, "at least one log event is required");
+    if (status != LI_OK)
+        return status;
     m = lii_alloc(lii_engine_allocator(o->engine), sizeof *m + n * sizeof m->texts[0] + list.len);
     if (!m)
         return lii_fail(err, LI_E_NOMEM, LI_DETAIL_NONE, NULL, 0, "out of memory for the messages");
@@ -135,6 +144,7 @@ static void write_document(const li_trigger *t, const lii_occurrence *o, lii_buf
 {
     lii_json_value group = lii_occurrence_get(o, "logGroup"), stream = lii_occurrence_get(o, "logStream"), event;
     lii_json_value events = lii_occurrence_get(o, "logEvents");
+    size_t first = (size_t)lii_json_get_count(o->json, LII_LOGS_FIRST);
     li_slice name = lii_option_text(t, "filterName");
     lii_json_writer w;
     size_t at = 0, place = 0;
@@ -154,7 +164,7 @@ static void write_document(const li_trigger *t, const lii_occurrence *o, lii_buf
     lii_json_open(&w, '[');
     while (lii_json_next(events, &at, NULL, &event)) {
         if (takes(t, o, place, &m))
-            write_event(&w, o, event, &m, place);
+            write_event(&w, o, event, &m, first + place);
         place++;
     }
     lii_json_close(&w, ']');
@@ -190,8 +200,8 @@ static const char *lint(const li_trigger *t)
                : NULL;
 }
 
-static const lii_kind_code code = { .prepare = prepare, .finish = finish, .read = read, .forget = forget,
-                                    .matches = matches, .build = build, .refused = refused, .lint = lint };
+static const lii_kind_code code = { .prepare = prepare, .finish = finish, .begin = lii_logs_begin, .read = read,
+                                    .forget = forget, .matches = matches, .build = build, .refused = refused, .lint = lint };
 
 static const lii_field fields[] = {
     { .name = "logGroup", .label = "Log group", .flags = LII_FIELD_REQUIRED, .min = 1, .max = 512,

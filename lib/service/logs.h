@@ -6,6 +6,17 @@
 
 enum { LII_LOG_FIELDS = 64 };
 
+/* A member of a part of a batch: the index of its first log event, so that the IDs of two parts differ. */
+#define LII_LOGS_FIRST "first"
+
+extern const lii_trigger_kind lii_logs_kind;
+
+/* Validates and counts the log events of a source event. Errors: LI_E_INVALID. */
+li_status lii_logs_count(lii_json_value events, size_t *n, li_error *err);
+/* Delivers a source event, in several parts if it is large. */
+li_status lii_logs_begin(li_engine *engine, lii_json_value object, li_trigger_answered done, void *user,
+                         uint64_t *n_matched, li_error *err);
+
 /* Is it a pattern? LI_E_INVALID with the place of what is wrong. (TRG-70) */
 li_status lii_log_pattern_check(li_slice pattern, li_error *err);
 /* Does it take the message? Space-delimited patterns give its fields: names and values, up to LII_LOG_FIELDS; else *n is 0. */

@@ -168,11 +168,10 @@ START_TEST(test_trg_70_a_broken_pattern_is_refused_with_its_place)
 }
 END_TEST
 
-/* The document inside awslogs.data, of one stored block a time. */
-static const char *unwrap(void)
+/* Returns the document inside awslogs.data, whose gzip file has only stored blocks. The caller frees it. */
+static char *unwrap(const char *data)
 {
-    static char raw[65536], text[65536];
-    const char *data = at(kept.event, "awslogs/data");
+    char *raw = malloc(strlen(data)), *text = malloc(strlen(data));
     size_t n = lii_base64_read(data, strlen(data), raw), i = 10, to = 0;
     int is_last = 0;
 
@@ -189,6 +188,7 @@ static const char *unwrap(void)
     ck_assert_uint_eq(i + 8, n);
     ck_assert_uint_eq((unsigned char)raw[n - 4] | (size_t)(unsigned char)raw[n - 3] << 8, to & 0xFFFF);
     text[to] = '\0';
+    free(raw);
     return text;
 }
 
@@ -196,12 +196,12 @@ static const char *unwrap(void)
 
 START_TEST(test_trg_69_the_events_that_a_filter_takes_come_in_one_gzip_document)
 {
-    const char *text;
+    char *text;
 
     add_trigger(&w, "logs", "keeper", "a", GROUP ",\"filterPattern\":\"[level, n > 1]\"}");
     ck_assert_uint_eq(happen(&w, "logs", "{\"logGroup\":\"/g\",\"logStream\":\"s\",\"logEvents\":[{\"message\":\"info 1\"},{\"id\":\"7\","
                                          "\"timestamp\":5,\"message\":\"warn 2\"},{\"message\":\"info 3\"}]}"), 1);
-    text = unwrap();
+    text = unwrap(at(kept.event, "awslogs/data"));
     check_at(text, "messageType", "DATA_MESSAGE");
     check_at(text, "owner", "000000000000");
     check_at(text, "logGroup", "/g");
@@ -210,6 +210,7 @@ START_TEST(test_trg_69_the_events_that_a_filter_takes_come_in_one_gzip_document)
     check_at(text, "logEvents/0", "{\"id\":\"7\",\"timestamp\":5,\"message\":\"warn 2\",\"extractedFields\":{\"level\":\"warn\",\"n\":\"2\"}}");
     check_at(text, "logEvents/1/message", "info 3");
     check_at(text, "logEvents/2", "(absent)");
+    free(text);
     ck_assert_uint_eq(happen(&w, "logs", "{\"logGroup\":\"/g\",\"logStream\":\"s\",\"logEvents\":[{\"message\":\"info 1\"}]}"), 0);
 }
 END_TEST
@@ -224,6 +225,57 @@ START_TEST(test_trg_69_a_message_may_be_long)
     memset(occurrence + n, 'x', 40000);
     strcpy(occurrence + n + 40000, " ERROR\"}]}");
     ck_assert_uint_eq(happen(&w, "logs", occurrence), 2);
+}
+END_TEST
+
+enum { MANY = 10000 };
+
+/* Counts how often each log event arrives. The end of its ID and its message must have the same number. */
+static int32_t count_log_events(li_invocation *invocation, void *environment, void *user)
+{
+    size_t len;
+    const char *payload = li_invocation_get_payload(invocation, &len);
+    cJSON *event = cJSON_ParseWithLength(payload, len);
+    char *text = unwrap(cJSON_GetStringValue(cJSON_GetObjectItem(cJSON_GetObjectItem(event, "awslogs"), "data")));
+    cJSON *document = cJSON_Parse(text);
+    const cJSON *each;
+    int *seen = user;
+
+    (void)environment;
+    cJSON_ArrayForEach(each, cJSON_GetObjectItem(document, "logEvents")) {
+        int number = atoi(cJSON_GetStringValue(cJSON_GetObjectItem(each, "message")));
+
+        ck_assert_int_eq(atoi(cJSON_GetStringValue(cJSON_GetObjectItem(each, "id")) + 38), number);
+        seen[number]++;
+    }
+    cJSON_Delete(document);
+    cJSON_Delete(event);
+    free(text);
+    return LI_DONE;
+}
+
+/* PutLogEvents accepts 10,000 log events and 1 MiB, with 26 bytes for each. The second filter extracts fields. */
+START_TEST(test_trg_69_the_largest_batch_arrives_whole)
+{
+    static int seen[MANY];
+    char *occurrence = malloc((size_t)MANY * 128);
+    int len = sprintf(occurrence, "{\"logGroup\":\"/g\",\"logStream\":\"s\",\"logEvents\":[");
+
+    for (int i = 0; i < MANY; i++)
+        len += sprintf(occurrence + len, "{\"message\":\"%05d %072d\"},", i, 0);
+    add_function(w.engine, "counter", count_log_events, seen);
+    add_trigger(&w, "logs", "counter", "a", GROUP "}");
+    add_trigger(&w, "logs", "counter", "b", GROUP ",\"filterPattern\":\"[number, rest]\"}");
+    sprintf(occurrence + len, "{}]}");
+    ck_assert_int_eq(li_trigger_occur(w.engine, "logs", LI_Z, occurrence, LI_Z, NULL, NULL), LI_E_INVALID);
+    sprintf(occurrence + len - 1, "]}");
+    ask(&w, "logs", occurrence, &got);
+    ck_assert_int_eq(got.n, 1);
+    ck_assert_uint_eq(got.n_matched, 2);
+    ck_assert_uint_eq(got.n_refused, 0);
+    for (int i = 0; i < MANY; i++)
+        ck_assert_int_eq(seen[i], 2);
+    free(occurrence);
 }
 END_TEST
 
@@ -387,6 +439,7 @@ Suite *suite_trigger_logs(void)
     tcase_add_loop_test(c, test_trg_70_a_broken_pattern_is_refused_with_its_place, 0, (int)(sizeof broken / sizeof *broken));
     tcase_add_test(c, test_trg_69_the_events_that_a_filter_takes_come_in_one_gzip_document);
     tcase_add_test(c, test_trg_69_a_message_may_be_long);
+    tcase_add_test(c, test_trg_69_the_largest_batch_arrives_whole);
     tcase_add_test(c, test_trg_68_a_group_has_at_most_five_filters);
     tcase_add_test(c, test_trg_72_a_function_that_reads_its_own_log_is_warned_of);
     tcase_add_test(c, test_trg_71_a_filter_whose_function_is_gone_is_off_for_ten_minutes);
