@@ -140,6 +140,7 @@ static li_status get_job(char **words)
     return status == LI_E_NOT_FOUND ? LI_OK : status;
 }
 
+#ifndef WITH_RELEASE /* which records no runs */
 typedef struct run_counts {
     li_id id;
     int n_successes;
@@ -167,11 +168,17 @@ static li_status count_runs(char **words)
     snprintf(response, sizeof response, "%d %d", counts.n_successes, counts.n_failures);
     return status;
 }
+#endif
 
 static const command operation_commands[] = {
-    { "cancel", cancel },         { "is-cancelled", is_cancelled }, { "run-now", run_now },  { "retry", retry },
-    { "priority", set_priority }, { "rate", set_rate_limit },       { "count", count_jobs }, { "list", list_jobs },
-    { "get", get_job },           { "runs", count_runs },           { NULL, NULL },
+#ifndef WITH_RELEASE
+    { "runs", count_runs },
+#endif
+    { "cancel", cancel },         { "is-cancelled", is_cancelled },
+    { "run-now", run_now },       { "retry", retry },
+    { "priority", set_priority }, { "rate", set_rate_limit },
+    { "count", count_jobs },      { "list", list_jobs },
+    { "get", get_job },           { NULL, NULL },
 };
 
 #endif
