@@ -104,12 +104,22 @@ static int strands_records(li_engine *engine, const char *uuid, const cJSON *inp
            li_function_describe(engine, lii_member_text(input, "FunctionName"), LI_Z, NULL, 0, &info, NULL) != LI_OK;
 }
 
-/* The mark makes the entry differ from a template that has the mapping again, so that its apply enables it. */
+static int is_disabled(li_engine *engine, const char *uuid)
+{
+    li_mapping_info info = { .size = sizeof info };
+
+    return li_mapping_describe(engine, uuid, LI_Z, &info) == LI_OK && strcmp(info.state, "Disabled") == 0;
+}
+
+/* The mark makes the entry differ from a template that has the mapping again, so that its apply enables it. Each
+ * later apply comes here again, and must not change the mapping's LastModified. */
 static int stop_mapping(lii_apply *a, const cJSON *entry, const char *uuid)
 {
     cJSON *input = cJSON_GetObjectItemCaseSensitive(entry, "Input");
     li_error err = LI_ERROR_INIT;
 
+    if (lii_member(input, RETAINED) && is_disabled(a->stack->engine, uuid))
+        return 0;
     if (input && !lii_doc_set(input, RETAINED, cJSON_CreateTrue()))
         return lii_apply_no_memory(a);
     return judge_status(a, li_mapping_set_enabled(a->stack->engine, uuid, LI_Z, 0, &err), &err);

@@ -132,8 +132,19 @@ def without_skipped_pipes(state, b):
     return {key: item for key, item in state.items() if not (key.startswith("trigger ") and is_skipped(item))}
 
 
+def without_retained_mappings(state):
+    """A stream's mapping at LATEST whose function is gone cannot tell whether records wait, so it is only disabled."""
+    def is_retained(item):
+        name = item["FunctionArn"].partition(":function:")[2]
+        has_function = f"function {name}" in state or f"alias {name}" in state
+        is_of_stream = "stream/" in item.get("EventSourceArn", "")
+        return is_of_stream and item["StartingPosition"] == "LATEST" and item["State"] == "Disabled" and not has_function
+
+    return {key: item for key, item in state.items() if not (key.startswith("mapping ") and is_retained(item))}
+
+
 def check_result(folder, storage, b, before, after):
-    after = without_skipped_pipes(after, b)
+    after = without_retained_mappings(without_skipped_pipes(after, b))
     with Site(folder, storage, options=OPTIONS).run(b) as fresh:
         create_own_resources(fresh)
         expected = normalize(read_state(fresh))
@@ -313,6 +324,7 @@ def main(ways):
     check_an_operator_s_changes()
     check_a_deleted_dead_letter_queue()
     check_a_dropped_function_with_latest_published()
+    check_seed(by_restart, "data", 270109009)  # B renames a stream, and drops the alias of its mapping
     for name in ways:
         with database("-c", "fsync=off") if name == "cluster" else contextlib.nullcontext() as db:
             way, storage = {"reload": (by_reload, None), "restart": (by_restart, "data"), "cluster": (in_cluster, db)}[name]
