@@ -233,7 +233,10 @@ int main(void)
         poll(fds, 2, is_polling ? 0 : -1);
     } while (!has_input_ended(engine, &fds[0]));
     steps_left = 0;
-    must(li_engine_stop(engine, 120000, NULL, NULL));
+    if (is_polling) /* without workers, the last response is stored only by another step */
+        must(li_engine_shutdown(engine, 120000, NULL, &why));
+    else
+        must(li_engine_stop(engine, 120000, NULL, NULL));
     must(li_engine_free(engine));
     return 0;
 }
