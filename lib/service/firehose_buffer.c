@@ -39,6 +39,7 @@ typedef struct batch {
     li_engine *engine;
     batch_part *first;
     li_trigger *trigger;         /* NULL: it has gone */
+    char name[NAME_MAX_LEN + 1]; /* of the stream */
 } batch;
 
 static void part_free(const li_allocator *allocator, batch_part *p)
@@ -177,15 +178,29 @@ static void divide(const batch_part *p, cursor *good, cursor *failed, lii_buf *o
     lii_buf_fini(&bad);
 }
 
-/* The answer to all as the answer to one; without memory it has no body. */
+static void report_lost(li_engine *engine, const char *name, uint64_t n)
+{
+    const lii_loss loss = { .kind = LII_LOSS_TRIGGER_EVENT, .subject = name, .count = n };
+
+    if (n > 0)
+        lii_loss_report(engine, &loss,
+                        "%llu record(s) of the Firehose stream %s are lost: they were not transformed, and neither "
+                        "their sender nor a failureArn got them",
+                        (unsigned long long)n, name);
+}
+
+/* Gives a sender the result of its own records, which has no body if memory runs out. */
 static void tell_part(const batch *b, const batch_part *p, const li_trigger_answer *a, cursor *good, cursor *failed)
 {
+    int has_lists = good->list.type == LII_JSON_ARRAY;
+    int is_whole_batch = b->first == p && !p->next;
+    int has_output = has_lists && b->trigger && lii_option_text(b->trigger, "failureArn").len > 0;
     li_trigger_answer mine = *a;
     int n_failed = 0;
     lii_buf body;
 
     lii_buf_init(&body, lii_engine_allocator(b->engine));
-    if (good->list.type == LII_JSON_ARRAY && (b->first != p || p->next)) {
+    if (has_lists && !(is_whole_batch && p->done)) {
         divide(p, good, failed, &body, &n_failed);
         mine.body = body.status == LI_OK ? body.data : NULL;
         mine.body_len = body.status == LI_OK ? body.len : 0;
@@ -194,6 +209,8 @@ static void tell_part(const batch *b, const batch_part *p, const li_trigger_answ
     }
     if (p->done)
         p->done(p->user, &mine);
+    else if (!has_output)
+        report_lost(b->engine, b->name, has_lists ? (uint64_t)n_failed : p->n_records);
     lii_buf_fini(&body);
 }
 
@@ -254,6 +271,7 @@ static li_status send(li_engine *engine, li_slice name, batch_part *first, li_er
         return LI_E_NOMEM;
     b->engine = engine;
     b->first = first;
+    snprintf(b->name, sizeof b->name, "%.*s", LII_TEXT(name));
     lii_buf_init(&text, allocator);
     status = write_batch(name, first, &text);
     if (status == LI_OK)
@@ -290,6 +308,8 @@ static void send_or_tell(li_engine *engine, const char *name, batch_part *first)
         next = p->next;
         if (p->done)
             p->done(p->user, &a);
+        else
+            report_lost(engine, name, p->n_records);
         part_free(allocator, p);
     }
 }
@@ -420,12 +440,14 @@ static batch_part *part_new(li_engine *engine, lii_json_value object, li_trigger
     return NULL;
 }
 
-/* The buffer is in memory. A sender that gets no result could not tell that a restart has lost its records. */
-static int64_t interval_for(const li_trigger *t, int gets_result)
+/* The records are only in memory. A sender that gets no result could not tell that a restart or a throttle has lost them. */
+static li_status check_sender(li_engine *engine, int gets_result, li_error *err)
 {
-    if (!gets_result && lii_engine_keeps_work(t->engine))
-        return 0;
-    return lii_option_number(t, "bufferInterval");
+    if (gets_result || !lii_engine_keeps_work(engine))
+        return LI_OK;
+    return lii_error(err, LI_E_INVALID, LI_DETAIL_OCCURRENCE, "firehose",
+                     "Firehose's records cannot be stored; send them with li_trigger_occur_begin, and keep them until "
+                     "you have the result");
 }
 
 li_status lii_firehose_begin(li_engine *engine, lii_json_value object, li_trigger_answered done, void *user, uint64_t *n_matched,
@@ -438,6 +460,8 @@ li_status lii_firehose_begin(li_engine *engine, lii_json_value object, li_trigge
     int64_t interval_s;
 
     if (status == LI_OK)
+        status = check_sender(engine, done != NULL, err);
+    if (status == LI_OK)
         status = lii_occasion_new(engine, &lii_firehose_kind, object.ptr, object.len, &o, err);
     if (status == LI_OK)
         status = lii_occurrence_taker(lii_occasion_occurrence(o), &t);
@@ -446,7 +470,7 @@ li_status lii_firehose_begin(li_engine *engine, lii_json_value object, li_trigge
     if (status == LI_OK && (p = part_new(engine, object, done, user)) == NULL)
         status = LI_E_NOMEM;
     if (status == LI_OK) {
-        interval_s = interval_for(t, done != NULL);
+        interval_s = lii_option_number(t, "bufferInterval");
         status = interval_s > 0 ? buffer(t, p, (uint64_t)interval_s) : send(engine, lii_option_text(t, "deliveryStream"), p, err);
         if (status != LI_OK)
             part_free(lii_engine_allocator(engine), p);

@@ -635,6 +635,20 @@ START_TEST(test_an_engine_ends_with_records_in_a_firehose_buffer)
 }
 END_TEST
 
+START_TEST(test_firehose_records_fail_and_nobody_gets_them)
+{
+    open_engine(_i);
+    MUST(li_services_add(engine, &err));
+    add_charge();
+    MUST(li_function_on(engine, "charge", "firehose", "{\"deliveryStream\": \"logs\", \"bufferInterval\": 0}", &err));
+    MUST(li_trigger_occur(engine, "firehose", LI_Z,
+                          "{\"deliveryStream\": \"logs\", \"records\": [{\"data\": \"YQ==\"}, {\"data\": \"Yg==\"}]}",
+                          LI_Z, NULL, &err));
+    run();
+    check_reported("2 record(s) of the Firehose stream logs are lost");
+}
+END_TEST
+
 START_TEST(test_a_long_list_of_queues_is_cut)
 {
     open_engine(NO_LOGGER);
@@ -771,6 +785,7 @@ Suite *suite_loss(void)
     tcase_add_loop_test(all, test_messages_wait_for_their_retry_at_a_graceful_shutdown, 0, N_MODES);
     tcase_add_loop_test(all, test_an_engine_ends_with_unfinished_records, 0, N_MODES);
     tcase_add_loop_test(all, test_an_engine_ends_with_records_in_a_firehose_buffer, 0, N_MODES);
+    tcase_add_loop_test(all, test_firehose_records_fail_and_nobody_gets_them, 0, N_MODES);
     tcase_add_test(all, test_a_long_list_of_queues_is_cut);
     tcase_add_loop_test(all, test_the_end_repeats_only_the_numbers_that_have_changed, 0, N_MODES);
     tcase_add_test(all, test_the_next_line_counts_the_losses_that_were_left_out);

@@ -440,8 +440,9 @@ START_TEST(test_trg_122_a_stream_whose_trigger_has_gone_tells_its_producers)
 }
 END_TEST
 
-START_TEST(test_trg_122_a_job_queue_buffers_only_for_a_sender_that_gets_the_result)
+START_TEST(test_trg_122_a_job_queue_takes_records_only_from_a_sender_that_gets_the_result)
 {
+    li_error error = LI_ERROR_INIT;
     li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     static told one;
 
@@ -451,12 +452,12 @@ START_TEST(test_trg_122_a_job_queue_buffers_only_for_a_sender_that_gets_the_resu
     ck_assert_int_eq(li_services_add(w.engine, NULL), LI_OK);
     add_function(w.engine, "keeper", keep_event, &kept);
     add_trigger(&w, "firehose", "keeper", "f", "{\"deliveryStream\":\"d\"}");
-    happen(&w, "firehose", batch);
-    ck_assert_int_eq(kept.runs, 1);
+    ck_assert_int_eq(li_trigger_occur(w.engine, "firehose", LI_Z, batch, LI_Z, NULL, &error), LI_E_INVALID);
+    check_contains(error.text, "li_trigger_occur_begin");
     put("1", &one);
-    ck_assert_int_eq(kept.runs, 1);
+    ck_assert_int_eq(kept.runs, 0);
     advance_s(&w, 60);
-    ck_assert_int_eq(kept.runs, 2);
+    ck_assert_int_eq(kept.runs, 1);
     ck_assert_int_eq(one.n, 1);
 }
 END_TEST
@@ -845,7 +846,7 @@ Suite *suite_trigger_react(void)
     tcase_add_test(c, test_trg_123_a_batch_of_many_small_records_comes_back_whole);
     tcase_add_test(c, test_trg_123_failed_records_go_to_the_output_for_them);
     tcase_add_test(c, test_trg_122_a_stream_whose_trigger_has_gone_tells_its_producers);
-    tcase_add_test(c, test_trg_122_a_job_queue_buffers_only_for_a_sender_that_gets_the_result);
+    tcase_add_test(c, test_trg_122_a_job_queue_takes_records_only_from_a_sender_that_gets_the_result);
     tcase_add_test(c, test_trg_120_121_a_state_gets_the_answer_or_an_error_by_name);
     tcase_add_test(c, test_trg_75_a_custom_resource_has_texts_and_its_service_token);
     suite_add_tcase(s, c);
