@@ -144,7 +144,6 @@ static void write_document(const li_trigger *t, const lii_occurrence *o, lii_buf
 {
     lii_json_value group = lii_occurrence_get(o, "logGroup"), stream = lii_occurrence_get(o, "logStream"), event;
     lii_json_value events = lii_occurrence_get(o, "logEvents");
-    size_t first = (size_t)lii_json_get_count(o->json, LII_LOGS_FIRST);
     li_slice name = lii_option_text(t, "filterName");
     lii_json_writer w;
     size_t at = 0, place = 0;
@@ -164,7 +163,7 @@ static void write_document(const li_trigger *t, const lii_occurrence *o, lii_buf
     lii_json_open(&w, '[');
     while (lii_json_next(events, &at, NULL, &event)) {
         if (takes(t, o, place, &m))
-            write_event(&w, o, event, &m, first + place);
+            write_event(&w, o, event, &m, o->first_item + place);
         place++;
     }
     lii_json_close(&w, ']');

@@ -6,9 +6,6 @@
 
 enum { LII_LOG_FIELDS = 64 };
 
-/* A member of a part of a batch: the index of its first log event, so that the IDs of two parts differ. */
-#define LII_LOGS_FIRST "first"
-
 extern const lii_trigger_kind lii_logs_kind;
 
 /* Validates and counts the log events of a source event. Errors: LI_E_INVALID. */
@@ -21,6 +18,8 @@ li_status lii_logs_begin(li_engine *engine, lii_json_value object, li_trigger_an
 li_status lii_log_pattern_check(li_slice pattern, li_error *err);
 /* Does it take the message? Space-delimited patterns give its fields: names and values, up to LII_LOG_FIELDS; else *n is 0. */
 int lii_log_pattern_takes(li_slice pattern, li_slice message, li_slice *names, li_slice *values, size_t *n);
+/* Whether the pattern is space-delimited, so that it extracts fields. */
+int lii_log_pattern_extracts(li_slice pattern);
 /* Is what stands between two % an expression? NULL, or what would be right, and where. (TRG-70) */
 const char *lii_log_regex_check(li_slice regex, size_t *at);
 /* Is there such a text in the message? 0 for what is no expression. */

@@ -438,6 +438,13 @@ int lii_log_pattern_takes(li_slice pattern, li_slice message, li_slice *names, l
     return takes(&r, message, 0, names, values, n) && !r.wrong;
 }
 
+int lii_log_pattern_extracts(li_slice pattern)
+{
+    reader r = reader_of(pattern);
+
+    return take(&r, "[");
+}
+
 li_status li_log_filter_check(const char *pattern, size_t pattern_len, li_error *err)
 {
     return lii_log_pattern_check(lii_slice(pattern ? pattern : "", pattern ? pattern_len : 0), err);

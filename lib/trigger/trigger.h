@@ -213,6 +213,8 @@ struct lii_occurrence {
     uint32_t attempt;            /* of kinds that count, which have one delivery an occurrence; 0: the first */
     char root[48];               /* of the request that this source event is a part of, as for an authorizer; "": it is a request of its own */
     int32_t caller_retries;      /* of li_trigger_publish: an event that the queue cannot take now is reported, not retried */
+    int32_t is_part;             /* its kind has split a larger source event, and has given the listener the whole */
+    size_t first_item;           /* of a part: the index of its first item in the whole */
 };
 
 /* What the service answers to its own client. headers are pairs of texts that end in NUL. */

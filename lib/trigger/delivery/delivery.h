@@ -32,6 +32,8 @@ li_status lii_occasion_new(li_engine *engine, const lii_trigger_kind *kind, cons
                            lii_occasion **out, li_error *err);
 lii_occurrence *lii_occasion_occurrence(lii_occasion *occasion);
 void lii_occasion_free(lii_occasion *occasion);      /* one that is not run */
+/* Calls the callback of li_trigger_listen. lii_occasion_run does that itself, except for an occurrence with is_part. */
+void lii_triggers_tell_listener(const lii_triggers *triggers, const lii_trigger_kind *kind, lii_json_value source_event);
 /* Read, matched, delivered; releases the occasion. done is called once, when LI_OK is returned. */
 li_status lii_occasion_run(lii_occasion *occasion, li_trigger_answered done, void *user, uint64_t *n_matched,
                            li_error *err);

@@ -465,6 +465,12 @@ static li_status check_takers(const lii_triggers *r, li_trigger **list, size_t n
     return status;
 }
 
+void lii_triggers_tell_listener(const lii_triggers *r, const lii_trigger_kind *kind, lii_json_value source_event)
+{
+    if (r->heard && source_event.type != LII_JSON_NONE)
+        r->heard(r->heard_user, kind->name, source_event.ptr, source_event.len);
+}
+
 li_status lii_occasion_run(lii_occasion *o, li_trigger_answered done, void *user, uint64_t *n_matched, li_error *err)
 {
     lii_triggers *r = lii_triggers_get(o->engine);
@@ -480,8 +486,8 @@ li_status lii_occasion_run(lii_occasion *o, li_trigger_answered done, void *user
         lii_occasion_release(o);
         return status;
     }
-    if (r->heard && o->occurrence.json.type != LII_JSON_NONE)
-        r->heard(r->heard_user, o->occurrence.kind->name, o->occurrence.json.ptr, o->occurrence.json.len);
+    if (!o->occurrence.is_part)
+        lii_triggers_tell_listener(r, o->occurrence.kind, o->occurrence.json);
     lii_occasion_begin(o, done, user);
     o->n_matched = n;
     answer_at_once(o, n);

@@ -279,6 +279,46 @@ START_TEST(test_trg_69_the_largest_batch_arrives_whole)
 }
 END_TEST
 
+#define FLOW_FIELDS                                                                                                  \
+    "[number, account_id, interface_id, source_address, destination_address, source_port, destination_port, "        \
+    "protocol, packets, bytes, window_start, window_end, action, log_status]"
+
+static void note_heard(void *user, const char *kind, const char *json, size_t len)
+{
+    size_t *heard_len = user;
+
+    (void)kind;
+    (void)json;
+    ck_assert_uint_eq(*heard_len, 0);
+    *heard_len = len;
+}
+
+/* The names of the fields are longer than the message. The second run lowers the limit. */
+START_TEST(test_trg_69_a_batch_with_many_extracted_fields_arrives_whole)
+{
+    static const int64_t limits[] = { 1048576, 20000 };
+    int *seen = calloc(MANY, sizeof *seen);
+    char *occurrence = malloc((size_t)MANY * 128);
+    int len = sprintf(occurrence, "{\"logGroup\":\"/g\",\"logStream\":\"s\",\"logEvents\":[");
+    size_t heard_len = 0;
+
+    for (int i = 0; i < MANY; i++)
+        len += sprintf(occurrence + len, "{\"message\":\"%d 1 eni 10.0.0.1 10.0.0.2 80 81 6 1 40 5 6 ACCEPT OK\"},", i);
+    sprintf(occurrence + len - 1, "]}");
+    ck_assert_int_eq(li_config_set(w.engine, "limits.async_request_bytes", limits[_i], NULL), LI_OK);
+    ck_assert_int_eq(li_trigger_listen(w.engine, note_heard, &heard_len), LI_OK);
+    add_function(w.engine, "counter", count_log_events, seen);
+    add_trigger(&w, "logs", "counter", "a", GROUP ",\"filterPattern\":\" " FLOW_FIELDS "\"}");
+    ask(&w, "logs", occurrence, &got);
+    ck_assert_uint_eq(got.n_refused, 0);
+    for (int i = 0; i < MANY; i++)
+        ck_assert_int_eq(seen[i], 1);
+    ck_assert_uint_eq(heard_len, strlen(occurrence));
+    free(occurrence);
+    free(seen);
+}
+END_TEST
+
 START_TEST(test_trg_68_a_group_has_at_most_five_filters)
 {
     static const char *const ids[] = { "a", "b", "c", "d", "e" };
@@ -440,6 +480,7 @@ Suite *suite_trigger_logs(void)
     tcase_add_test(c, test_trg_69_the_events_that_a_filter_takes_come_in_one_gzip_document);
     tcase_add_test(c, test_trg_69_a_message_may_be_long);
     tcase_add_test(c, test_trg_69_the_largest_batch_arrives_whole);
+    tcase_add_loop_test(c, test_trg_69_a_batch_with_many_extracted_fields_arrives_whole, 0, 2);
     tcase_add_test(c, test_trg_68_a_group_has_at_most_five_filters);
     tcase_add_test(c, test_trg_72_a_function_that_reads_its_own_log_is_warned_of);
     tcase_add_test(c, test_trg_71_a_filter_whose_function_is_gone_is_off_for_ten_minutes);
