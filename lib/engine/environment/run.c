@@ -543,20 +543,34 @@ static LII_COLD void finish_and_tell(li_invocation *inv)
  * That call would be throttled, or start a second environment. */
 static int must_free_environment_first(const li_invocation *inv)
 {
-    int may_borrow_from_environment = inv->given != NULL;
-
     if (inv->lane || inv->stream)
         return 0;
     if (inv->was_pending)
         return 1;
-    return inv->is_on_worker && inv->code->run_on == LI_RUN_WORKER && !inv->loan && !may_borrow_from_environment;
+    return inv->is_on_worker && inv->code->run_on == LI_RUN_WORKER && !inv->loan;
+}
+
+/* Replaces a block of li_invocation_respond_give with a copy, because the block may belong to the environment. */
+static LII_COLD li_status copy_given_response(li_invocation *inv)
+{
+    int is_in_answer = inv->given && inv->answer.payload == inv->given && inv->answer.payload_len > 0;
+
+    if (is_in_answer) {
+        lii_buf_clear(&inv->response_buf);
+        if (lii_buf_add(&inv->response_buf, inv->given, inv->answer.payload_len) != LI_OK)
+            return LI_E_NOMEM;
+        inv->response = inv->response_buf.data;
+        inv->answer.payload = inv->response;
+    }
+    lii_invocation_drop_given(inv);
+    return LI_OK;
 }
 
 /* Ends an invocation whose result is ready. */
 static LII_COLD void conclude(li_invocation *inv)
 {
     lii_invocation_settle(inv);
-    if (must_free_environment_first(inv)) {
+    if (must_free_environment_first(inv) && copy_given_response(inv) == LI_OK) {
         finish_and_tell(inv);
         return;
     }

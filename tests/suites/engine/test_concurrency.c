@@ -380,7 +380,24 @@ static int32_t echo_payload(li_invocation *invocation, void *environment, void *
     return LI_DONE;
 }
 
-START_TEST(test_inv_305_calls_in_sequence_to_a_worker_are_never_throttled)
+static void free_block(void *user, char *data)
+{
+    (void)user;
+    free(data);
+}
+
+static int32_t give_payload(li_invocation *invocation, void *environment, void *user)
+{
+    size_t len;
+    const char *payload = li_invocation_get_payload(invocation, &len);
+
+    (void)environment;
+    (void)user;
+    li_invocation_respond_give(invocation, strndup(payload, len), len, free_block, NULL);
+    return LI_DONE;
+}
+
+static void call_in_sequence(li_handler handler)
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
     li_invoke_result result = LI_INVOKE_RESULT_INIT;
@@ -390,7 +407,7 @@ START_TEST(test_inv_305_calls_in_sequence_to_a_worker_are_never_throttled)
 
     ck_assert_int_eq(li_engine_new(&engine, NULL, &err), LI_OK);
     spec.name = li_z("echo");
-    spec.handler = echo_payload;
+    spec.handler = handler;
     spec.run_on = LI_RUN_WORKER;
     spec.timeout_ms = 900000;
     ck_assert_int_eq(li_function_register(engine, &spec, NULL, &err), LI_OK);
@@ -405,24 +422,32 @@ START_TEST(test_inv_305_calls_in_sequence_to_a_worker_are_never_throttled)
     ck_assert_int_eq(li_engine_stop(engine, 20000, NULL, NULL), LI_OK);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
 }
+
+START_TEST(test_inv_305_calls_in_sequence_to_a_worker_are_never_throttled)
+{
+    call_in_sequence(echo_payload);
+    call_in_sequence(give_payload);
+}
 END_TEST
 
 static struct {
     li_engine *engine;
+    int32_t verdict;    /* of give_and_leave */
     uint64_t n_pending; /* as the callback saw it */
     char order[10];
+    char response[10];
     atomic_int is_over;
 } seen;
 
-static void note_step(const char *step)
+static void note_step(const char *letter)
 {
-    strcat(seen.order, step);
+    strcat(seen.order, letter);
 }
 
 static void note_release(void *user, char *data)
 {
     (void)user;
-    (void)data;
+    data[0] = 'x';
     note_step("r");
 }
 
@@ -436,31 +461,32 @@ static void note_fini(void *environment, void *user, int32_t reason)
 
 static int32_t give_and_leave(li_invocation *invocation, void *environment, void *user)
 {
-    static char block[] = "1";
+    static char block[1];
 
     (void)environment;
     (void)user;
+    block[0] = '1';
     ck_assert_int_eq(li_invocation_respond_give(invocation, block, 1, note_release, NULL), LI_OK);
     ck_assert_int_eq(li_function_remove(seen.engine, "f", LI_Z, NULL), LI_OK);
-    return LI_DONE;
+    return seen.verdict;
 }
 
 static void note_done(void *user, li_status status, const li_invoke_result *result, const li_error *error)
 {
     (void)user;
-    (void)result;
     (void)error;
     ck_assert_int_eq(status, LI_OK);
-    note_step("d");
+    snprintf(seen.response, sizeof seen.response, "%.*s", (int)result->payload_len, result->payload);
     seen.n_pending = li_engine_pending(seen.engine, NULL, NULL);
     seen.is_over = 1;
 }
 
-static void call_on_a_worker(li_handler handler, li_fini_handler fini)
+static void call_on_a_worker(li_handler handler, li_fini_handler fini, int32_t verdict)
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
 
     memset(&seen, 0, sizeof seen);
+    seen.verdict = verdict;
     ck_assert_int_eq(li_engine_new(&seen.engine, NULL, &err), LI_OK);
     spec.name = li_z("f");
     spec.handler = handler;
@@ -477,15 +503,20 @@ static void call_on_a_worker(li_handler handler, li_fini_handler fini)
 
 START_TEST(test_a_callback_on_a_worker_counts_as_work)
 {
-    call_on_a_worker(echo_payload, NULL);
+    call_on_a_worker(echo_payload, NULL, LI_DONE);
     ck_assert_uint_eq(seen.n_pending, 1);
 }
 END_TEST
 
 START_TEST(test_a_given_response_is_released_before_its_environment_ends)
 {
-    call_on_a_worker(give_and_leave, note_fini);
-    ck_assert_str_eq(seen.order, "drf");
+    static const int32_t verdicts[] = { LI_DONE, LI_PENDING };
+
+    for (size_t i = 0; i < sizeof verdicts / sizeof *verdicts; i++) {
+        call_on_a_worker(give_and_leave, note_fini, verdicts[i]);
+        ck_assert_str_eq(seen.order, "rf");
+        ck_assert_str_eq(seen.response, "1");
+    }
 }
 END_TEST
 
