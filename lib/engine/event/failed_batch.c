@@ -1,9 +1,8 @@
 /* failed_batch.c - stores the records that an event source mapping has given up as a failed job. mapping/steps/keep.c
- * calls it, and so does trigger/delivery/failed_job.c for the event of a trigger, whose function may end in @TENANT.
+ * calls it, and so does trigger/delivery/failed_job.c for the event of a trigger.
  * A retry of the job invokes the function asynchronously, with the event of the batch. */
 #include <stdio.h>
 
-#include "base/format/names.h"
 #include "engine/event/event.h"
 
 int lii_failed_keeps_batches(const li_engine *engine)
@@ -14,14 +13,13 @@ int lii_failed_keeps_batches(const li_engine *engine)
 static void describe_batch(li_engine *engine, const lii_failed_batch *batch, lii_failed_row *row)
 {
     li_slice rest = lii_slice(batch->function, LI_Z);
-    li_slice tenant = lii_name_cut_tenant(&rest);
     li_slice function = lii_slice_cut(&rest, ':');
 
     snprintf(row->function, sizeof row->function, "%.*s", LII_TEXT(function));
     if (rest.len > 0)
         snprintf(row->qualifier, sizeof row->qualifier, "%.*s", LII_TEXT(rest));
-    if (tenant.len > 0)
-        snprintf(row->tenant, sizeof row->tenant, "%.*s", LII_TEXT(tenant));
+    if (batch->tenant.len > 0)
+        snprintf(row->tenant, sizeof row->tenant, "%.*s", LII_TEXT(batch->tenant));
     lii_failed_row_set_type(row, lii_slice(batch->error, LI_Z));
     snprintf(row->error_message, sizeof row->error_message, "%s", batch->message);
     row->accepted_ms = batch->accepted_ms;
@@ -38,7 +36,7 @@ li_status lii_failed_add_batch(li_engine *engine, const lii_failed_batch *batch,
     lii_failed_rows rows = { .payload_len = batch->event.len };
     lii_failed_row row = { .attempts = 0 };
     li_queue_event as_event = { .header.payload_len = (uint32_t)batch->event.len };
-    lii_failed_input input = { .payload = batch->event };
+    lii_failed_input input = { .payload = batch->event, .tenant = batch->tenant, .unique_key = batch->unique_key };
     li_status status;
 
     if (lii_entered.n_accepting > 0) /* this may be the queue's own thread, which must not write to the store */
@@ -47,8 +45,6 @@ li_status lii_failed_add_batch(li_engine *engine, const lii_failed_batch *batch,
     if (status != LI_OK)
         return status;
     describe_batch(engine, batch, &row);
-    if (row.tenant[0])
-        input.tenant = lii_slice(row.tenant, LI_Z);
     lii_engine_new_id(engine, &rows.id);
     *id = rows.id;
     lii_buf_init(&rows.row, &engine->allocator);

@@ -23,6 +23,8 @@ void lii_kept_refresh(li_engine *engine);
 /* The records that a mapping has given up, as the event that their function would get (event/failed_batch.c). */
 typedef struct lii_failed_batch {
     const char *function; /* NAME or NAME:QUALIFIER */
+    li_slice tenant;      /* {NULL, 0}: none */
+    li_slice unique_key;  /* likewise */
     li_slice event;
     const char *error;    /* the handler's last error document, for its errorType; may be empty */
     const char *message;

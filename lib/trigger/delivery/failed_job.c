@@ -19,17 +19,17 @@ static void report_failed_job(const li_trigger *t, const li_id *id, li_status re
 
 static li_status add_failed_job(const li_trigger *t, const lii_occurrence *o, li_status refusal, li_slice event)
 {
-    char function[sizeof t->function_arn + LI_TENANT_MAX + 1];
     char error[100];
     char message[300];
-    lii_failed_batch job = { .function = function, .event = event, .error = error, .message = message };
+    lii_failed_batch job = { .function = t->journal_name,
+                             .tenant = t->tenant,
+                             .unique_key = t->unique_key,
+                             .event = event,
+                             .error = error,
+                             .message = message };
     li_status status;
     li_id id;
 
-    if (t->tenant.ptr)
-        snprintf(function, sizeof function, "%s@%.*s", t->journal_name, LII_TEXT(t->tenant));
-    else
-        snprintf(function, sizeof function, "%s", t->journal_name);
     snprintf(error, sizeof error, "{\"errorType\":\"%s\"}", li_status_name(refusal));
     snprintf(message, sizeof message, "the %s trigger %s could not queue the event: %s", t->kind->name, t->id,
              li_strerror(refusal));

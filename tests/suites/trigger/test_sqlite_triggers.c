@@ -384,6 +384,33 @@ START_TEST(test_the_failed_job_of_a_schedule_has_its_tenant)
 }
 END_TEST
 
+static void count_conflict(void *user, const li_retried_job *job)
+{
+    if (job->error)
+        ++*(int *)user;
+}
+
+START_TEST(test_the_failed_jobs_of_a_schedule_have_its_unique_key)
+{
+    li_trigger_spec spec = LI_TRIGGER_SPEC_INIT;
+    int n_conflicts = 0;
+
+    spec.kind = li_z("schedule");
+    spec.function = li_z("scripted");
+    spec.options = li_z("{\"expression\":\"cron(1,2,3 0 1 1 ? 2000)\"}");
+    spec.unique_key = li_z("cleanup");
+    MUST(li_trigger_add(w.engine, &spec, NULL, &why));
+    delete_function();
+    advance_s(&w, HOUR_S);
+    reopen();
+    ck_assert_int_eq(count_failed("scripted"), 3);
+    MUST(li_jobs_retry_all(w.engine, NULL, count_conflict, &n_conflicts, &why));
+    advance_s(&w, HOUR_S);
+    ck_assert_int_eq(n_conflicts, 2);
+    ck_assert_int_eq(w.script.runs, 1);
+}
+END_TEST
+
 START_TEST(test_a_run_waits_while_there_is_no_capacity_for_its_failed_job)
 {
     add_trigger("scheduler", "scripted", "{\"name\":\"s\",\"expression\":\"cron(1,2 0 1 1 ? 2000)\"}");
@@ -438,6 +465,7 @@ Suite *suite_sqlite_triggers(void)
     tcase_add_loop_test(tcase, test_a_schedules_refused_event_becomes_a_failed_job, 0, 3);
     tcase_add_loop_test(tcase, test_a_refused_event_behind_a_destination_becomes_a_failed_job, 0, 3);
     tcase_add_test(tcase, test_the_failed_job_of_a_schedule_has_its_tenant);
+    tcase_add_test(tcase, test_the_failed_jobs_of_a_schedule_have_its_unique_key);
     tcase_add_test(tcase, test_a_run_waits_while_there_is_no_capacity_for_its_failed_job);
     tcase_add_test(tcase, test_no_job_is_kept_if_the_sender_hears_the_refusal);
     tcase_add_loop_test(tcase, test_no_job_is_kept_with_a_dead_letter_queue_or_under_lambdas_rules, 0, 2);
