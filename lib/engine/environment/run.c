@@ -533,7 +533,9 @@ static LII_COLD void finish_and_tell(li_invocation *inv)
         inv->on_settled(inv);
     lii_invocation_drop_response(inv);
     lii_code_release(engine, code);
-    if (!inv->was_pending && !lii_invocation_is_retained(inv))
+    if (inv->was_pending || lii_invocation_is_retained(inv))
+        free_if_large(&inv->response_buf); /* the program may still read the payload */
+    else
         free_large_buffers(inv);
     rest(inv, LII_QUARANTINE_PENDING);
     count_telling(engine, -1);

@@ -520,6 +520,69 @@ START_TEST(test_a_given_response_is_released_before_its_environment_ends)
 }
 END_TEST
 
+enum { LARGE = 1000000 };
+
+/* self points to the large block that the engine has, or to NULL. */
+static void *watch_realloc(void *self, void *block, size_t size)
+{
+    void *got = realloc(block, size);
+
+    if (size >= LARGE)
+        *(void **)self = got;
+    return got;
+}
+
+static void *watch_alloc(void *self, size_t size)
+{
+    return watch_realloc(self, NULL, size);
+}
+
+static void watch_free(void *self, void *block)
+{
+    if (block == *(void **)self)
+        *(void **)self = NULL;
+    free(block);
+}
+
+static int32_t give_much_as_pending(li_invocation *invocation, void *environment, void *user)
+{
+    char *block = malloc(LARGE);
+
+    (void)environment;
+    (void)user;
+    memset(block, '1', LARGE);
+    li_invocation_respond_give(invocation, block, LARGE, free_block, NULL);
+    return LI_PENDING;
+}
+
+static void note_length(void *user, li_status status, const li_invoke_result *result, const li_error *error)
+{
+    (void)error;
+    ck_assert_int_eq(status, LI_OK);
+    *(size_t *)user = result->payload_len;
+}
+
+START_TEST(test_a_large_response_is_freed_when_its_caller_has_it)
+{
+    static const li_allocator_ops ops = { sizeof ops, 1, 0, "watch", watch_alloc, watch_realloc, watch_free };
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    void *large = NULL;
+    li_allocator allocator = { &ops, &large };
+    li_engine *engine;
+    size_t len = 0;
+
+    options.allocator = &allocator;
+    options.clock = w.clock;
+    ck_assert_int_eq(li_engine_new(&engine, &options, &err), LI_OK);
+    add_function(engine, "f", give_much_as_pending, NULL);
+    ck_assert_int_eq(li_invoke_begin(engine, "f", LI_Z, "{}", LI_Z, NULL, note_length, &len), LI_OK);
+    ck_assert_int_eq(li_engine_run_until_idle(engine, NULL), LI_OK);
+    ck_assert_uint_eq(len, LARGE);
+    ck_assert_ptr_null(large);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+}
+END_TEST
+
 START_TEST(test_rel_46_hanging_workers_are_replaced_up_to_the_limit_and_then_calls_are_throttled)
 {
     li_function_spec spec = LI_FUNCTION_SPEC_INIT;
@@ -738,6 +801,7 @@ Suite *suite_concurrency(void)
         test_inv_305_calls_in_sequence_to_a_worker_are_never_throttled,
         test_a_callback_on_a_worker_counts_as_work,
         test_a_given_response_is_released_before_its_environment_ends,
+        test_a_large_response_is_freed_when_its_caller_has_it,
         test_rel_46_hanging_workers_are_replaced_up_to_the_limit_and_then_calls_are_throttled,
         test_rel_46_calls_that_wait_when_the_last_worker_sticks_are_throttled_then,
         test_rel_12_events_taken_with_one_that_hangs_go_to_another_worker,
