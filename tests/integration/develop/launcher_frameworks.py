@@ -40,9 +40,15 @@ const byHand = (name, run) => new cdk.aws_lambda.Function(stack, name, { ...comm
 bundled("first", "src/index.ts", { define: { STAGE: '"a && b"' }, banner: "globalThis.BANNER = 1;", minify: true, esbuildArgs: { "--alias:word": "./src/other.ts" } });
 bundled("second", "src/index.ts", { define: { STAGE: "2" }, format: "esm", esbuildArgs: { "--alias:word": "./src/word.ts" } });
 bundled("compiled", "src/compiled.js", {});
+const hooked = (name, after) => bundled(name, "src/hooked.ts", { commandHooks: { beforeBundling: () => [], beforeInstall: () => [], afterBundling: after } });
+hooked("worker", (from, to) => [`esbuild --bundle "${from}/src/word.ts" --outfile="${to}/worker.js"`]);
+hooked("redirected", (from, to) => [`esbuild --bundle "${from}/src/word.ts" --format=cjs > "${to}/worker.js"`]);
+hooked("edited", (from, to) => [`sed -i s/plain/edited/ "${to}/index.js"`]);
 // as older versions of CDK do
+byHand("edited-by-script", (to) => spawnSync("bash", ["-c", `esbuild --bundle src/hooked.ts --platform=node --outfile="${to}/index.js" && ` +
+  `sed -i s/plain/edited/ "${to}/index.js"`]));
 byHand("script", (to) => spawnSync("bash", ["-c", `true && esbuild --bundle "src/index.ts" --platform=node --outfile="${to}/index.js" ` +
-  `--define:STAGE="\\\\"c && d\\\\"" --alias:word='./src/word.ts' && true`]));
+  `--define:STAGE="\\\\"c && d\\\\"" --alias:word='./src/word.ts'`]));
 byHand("unknown", (to) => execSync(`esbuild src/index.ts --bundle --platform=node --define:STAGE=3 --alias:word=./src/word.ts --outdir="${to}"`));
 """
 STAGED = "import { word } from 'word'; export const handler = async () => [typeof STAGE === 'undefined' ? null : STAGE, globalThis.BANNER, word, 'old'];"
@@ -91,6 +97,7 @@ def a_bundle_from_source_has_the_options_of_cdk():
         "cdk.json": json.dumps({"app": "node app.js"}), "app.js": BUNDLING_APP, "package.json": "{}", "package-lock.json": "{}",
         "src/index.ts": "export { handler } from './staged';", "src/staged.ts": STAGED,
         "src/word.ts": "export const word = 'word';", "src/other.ts": "export const word = 'other';",
+        "src/hooked.ts": "export const handler = async () => 'plain';",
         "src/compiled.ts": "", "src/compiled.js": "exports.handler = async () => 'compiled';"})
     expected = {"first": ["a && b", 1, "other"], "second": [2, None, "word"], "script": ["c && d", None, "word"], "unknown": [3, None, "word"]}
     with folder.start() as dev:
@@ -99,6 +106,10 @@ def a_bundle_from_source_has_the_options_of_cdk():
             dev.wait_for_log(rf"{name}: \S+ from src/index.ts \(built with esbuild\)")
         dev.wait_for_log("unknown: .*not from source: the options of its bundle are unknown")
         dev.wait_for_log("compiled: .*not from source: tsc compiles its entry")
+        assert [invoke(dev, name) for name in ("worker", "redirected", "edited", "edited-by-script")] == ["plain", "plain", "edited", "edited"]
+        dev.wait_for_log(r"worker: \S+ from src/hooked.ts \(built with esbuild\)")
+        workers = [path.read_text() for path in (folder.path / "cdk.out/lambdainvoke").glob("asset.*/worker.js")]
+        assert ['"word"' in text for text in workers] == [True, True], workers
         folder.save("src/staged.ts", STAGED.replace("old", "new"))
         for name, values in expected.items():
             wait_until(f"the new code of {name}", lambda name=name, values=values: invoke(dev, name) == [*values, "new"])
