@@ -210,7 +210,7 @@ static void tell_part(const batch *b, const batch_part *p, const li_trigger_answ
     if (p->done)
         p->done(p->user, &mine);
     else if (!has_output)
-        report_lost(b->engine, b->name, has_lists ? (uint64_t)n_failed : p->n_records);
+        report_lost(b->engine, b->name, has_lists && body.status == LI_OK ? (uint64_t)n_failed : p->n_records);
     lii_buf_fini(&body);
 }
 
