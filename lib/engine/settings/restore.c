@@ -381,7 +381,8 @@ static int reads_lane_locked(const lii_lane_ref *in)
     return code && (code->flags & LI_FUNCTION_DURABLE);
 }
 
-/* A name that no function can have is left alone, for an engine that knows it. */
+/* A name that no function can have is left alone, for an engine that knows it. next_due may wait for a take that needs
+ * engine.lock, so it is called without that lock. */
 static li_status recover_lane(li_engine *engine, const char *name, li_error *err)
 {
     const lii_lane_name parts = lii_lane_name_split(name);
@@ -396,9 +397,9 @@ static li_status recover_lane(li_engine *engine, const char *name, li_error *err
     pthread_mutex_lock(&engine->lock);
     status = open_recovered_locked(engine, &parts, &in, err);
     reads_lane = status == LI_OK && reads_lane_locked(&in);
-    if (status == LI_OK)
-        lii_lane_wake_locked(in.lane, in.number, reads_lane ? lii_call_next_due(engine, in.number) : lii_engine_steady_ms(engine));
     pthread_mutex_unlock(&engine->lock);
+    if (status == LI_OK)
+        lii_lane_wake(in.lane, in.number, reads_lane ? lii_call_next_due(engine, in.number) : lii_engine_steady_ms(engine));
     if (reads_lane && engine->queue_ops.each && !engine->sharing.is_visit)
         engine->queue_ops.each(engine->queue, in.number, lii_outcome_recover, in.lane);
     if (status == LI_OK)
