@@ -163,6 +163,14 @@ def _unset(unset: Callable[[Any], None], name: str | bytes) -> None:
         os.putenv(name, value)
 
 
+def _clear(clear: Callable[[], None]) -> None:
+    """From Python 3.15 on, os.environ.clear() does not call os.unsetenv."""
+    clear()
+    if not uses_network():
+        for name, value in _list_ours().items():
+            os.putenv(name, value)
+
+
 def _execute_child(
     execute: Callable[..., None],
     child: object,
@@ -208,4 +216,6 @@ def begin() -> None:
     _State.endpoint = os.environ[_OWN_ENDPOINT] = dead_end.start()
     hide()
     hooks.wrap_for_good(os, "unsetenv", _unset)
+    if hasattr(os, "_clearenv"):
+        hooks.wrap_for_good(os, "_clearenv", _clear)
     hooks.wrap_for_good(subprocess.Popen, "_execute_child", _execute_child)
