@@ -126,10 +126,14 @@ li_status lii_shared_send_new(li_local_queue *q, const li_local_send *send, lii_
     if (!c)
         return LI_E_NOMEM;
     c->message = lii_local_message_new(&q->host, send->body, send->attributes, send->n_attributes);
-    if (!c->message)
-        return change_end(c, LI_E_NOMEM);
-    if (q->is_deleted)
-        return change_end(c, LI_E_NOT_FOUND);
+    if (!c->message) {
+        change_free(c);
+        return LI_E_NOMEM;
+    }
+    if (q->is_deleted) {
+        change_free(c);
+        return LI_E_NOT_FOUND;
+    }
     c->change.row = c->message->row;
     c->change.id = c->message->shown.id;
     c->change.group = lii_local_system_attribute(&c->message->shown, LII_S(LII_GROUP_ID));
