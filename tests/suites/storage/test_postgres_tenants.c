@@ -406,6 +406,7 @@ static void start_limited_job(void)
     WAIT_UNTIL(n_starts == 1);
 }
 
+/* The slot can be free a moment before the killed process's job, so either job may run first. */
 START_TEST(test_the_tenant_of_a_killed_process_gets_its_slot_back)
 {
     limit_tenants(&sender, 1);
@@ -413,7 +414,11 @@ START_TEST(test_the_tenant_of_a_killed_process_gets_its_slot_back)
     send_to(&sender, "task@a", 2);
     run_and_kill(start_limited_job);
     start_jobs(&two);
-    await_all("1 2 ");
+    WAIT_UNTIL(n_starts > 0);
+    ck_assert_int_eq(ask_number("SELECT count(*) FROM lambdainvoke.host WHERE NOT is_gone"), 1);
+    WAIT_UNTIL(n_stored() == 0);
+    ck_assert_int_eq(jobs[1].n_starts, 1);
+    ck_assert_int_eq(jobs[2].n_starts, 1);
 }
 END_TEST
 
