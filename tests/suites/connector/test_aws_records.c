@@ -95,6 +95,7 @@ static int last_receive_hides_for_an_hour(void)
 
     wait_for("ReceiveMessage", "", fake_count(&fake, "ReceiveMessage", "", NULL) + 1);
     fake_count(&fake, "ReceiveMessage", "", &last);
+    ck_assert_ptr_nonnull(last);
     return strstr(last, HIDDEN_FOR(3630)) != NULL;
 }
 
