@@ -138,7 +138,7 @@ int lii_invocation_run(li_invocation *invocation);
 int lii_invocation_returned(li_invocation *invocation, int32_t verdict); /* the same, from where the handler has returned */
 const char *lii_env_log_stream(lii_env *env);             /* by the thread that has the environment */
 void lii_invocation_settle(li_invocation *invocation);    /* make the answer and count it; before on_settled */
-void lii_invocation_finish(li_invocation *invocation);    /* after on_settled: the environment goes back */
+void lii_invocation_finish(li_invocation *invocation);    /* call it after on_settled: it drops the response, and returns the environment */
 void lii_job_run(li_invocation *invocation);              /* all of these in order */
 void lii_invocation_finish_late(li_invocation *invocation, int keeps_environment); /* an abandoned handler has ended */
 li_status lii_invocation_watch_locked(li_invocation *invocation, uint64_t due_ns); /* its deadline, in whichever state */

@@ -500,6 +500,7 @@ void lii_invocation_finish(li_invocation *inv)
     env->last_used_ns = inv->end_ns;
     lii_invocation_drop_response(inv);
     if (inv->was_pending || lii_invocation_is_retained(inv)) {
+        free_if_large(&inv->response_buf);
         leave_environment(env);
         rest(inv, LII_QUARANTINE_PENDING);
     } else if (lii_invocation_is_single_use(inv)) {

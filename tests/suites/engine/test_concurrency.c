@@ -555,6 +555,30 @@ static int32_t give_much_as_pending(li_invocation *invocation, void *environment
     return LI_PENDING;
 }
 
+static int32_t copy_much_as_pending(li_invocation *invocation, void *environment, void *user)
+{
+    char *block = malloc(LARGE);
+
+    (void)environment;
+    memset(block, '1', LARGE);
+    *(li_status *)user = li_invocation_respond(invocation, block, LARGE);
+    free(block);
+    return LI_PENDING;
+}
+
+static li_engine *new_watched_engine(void **large)
+{
+    static const li_allocator_ops ops = { sizeof ops, 1, 0, "watch", watch_alloc, watch_realloc, watch_free };
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    const li_allocator allocator = { &ops, large };
+    li_engine *engine;
+
+    options.allocator = &allocator;
+    options.clock = w.clock;
+    ck_assert_int_eq(li_engine_new(&engine, &options, &err), LI_OK);
+    return engine;
+}
+
 static void note_length(void *user, li_status status, const li_invoke_result *result, const li_error *error)
 {
     (void)error;
@@ -564,20 +588,29 @@ static void note_length(void *user, li_status status, const li_invoke_result *re
 
 START_TEST(test_a_large_response_is_freed_when_its_caller_has_it)
 {
-    static const li_allocator_ops ops = { sizeof ops, 1, 0, "watch", watch_alloc, watch_realloc, watch_free };
-    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
     void *large = NULL;
-    li_allocator allocator = { &ops, &large };
-    li_engine *engine;
+    li_engine *engine = new_watched_engine(&large);
     size_t len = 0;
 
-    options.allocator = &allocator;
-    options.clock = w.clock;
-    ck_assert_int_eq(li_engine_new(&engine, &options, &err), LI_OK);
     add_function(engine, "f", give_much_as_pending, NULL);
     ck_assert_int_eq(li_invoke_begin(engine, "f", LI_Z, "{}", LI_Z, NULL, note_length, &len), LI_OK);
     ck_assert_int_eq(li_engine_run_until_idle(engine, NULL), LI_OK);
     ck_assert_uint_eq(len, LARGE);
+    ck_assert_ptr_null(large);
+    ck_assert_int_eq(li_engine_free(engine), LI_OK);
+}
+END_TEST
+
+START_TEST(test_a_large_response_to_a_pending_event_is_freed_at_its_end)
+{
+    void *large = NULL;
+    li_engine *engine = new_watched_engine(&large);
+    li_status responded = LI_E_STATE;
+
+    add_function(engine, "f", copy_much_as_pending, &responded);
+    ck_assert_int_eq(li_invoke_event(engine, "f", LI_Z, "{}", LI_Z, NULL, NULL, &err), LI_OK);
+    ck_assert_int_eq(li_engine_run_until_idle(engine, NULL), LI_OK);
+    ck_assert_int_eq(responded, LI_OK);
     ck_assert_ptr_null(large);
     ck_assert_int_eq(li_engine_free(engine), LI_OK);
 }
@@ -802,6 +835,7 @@ Suite *suite_concurrency(void)
         test_a_callback_on_a_worker_counts_as_work,
         test_a_given_response_is_released_before_its_environment_ends,
         test_a_large_response_is_freed_when_its_caller_has_it,
+        test_a_large_response_to_a_pending_event_is_freed_at_its_end,
         test_rel_46_hanging_workers_are_replaced_up_to_the_limit_and_then_calls_are_throttled,
         test_rel_46_calls_that_wait_when_the_last_worker_sticks_are_throttled_then,
         test_rel_12_events_taken_with_one_that_hangs_go_to_another_worker,
