@@ -12,7 +12,7 @@ typedef struct batch_part {
     void *user;
     uint64_t bytes;              /* of data */
     uint64_t n_records;
-    lii_buf records;             /* JSON objects with commas in between */
+    lii_buf records;             /* a JSON array */
     lii_buf source;              /* the member sourceKinesisStreamArn, a comma behind it; or nothing */
 } batch_part;
 
@@ -136,20 +136,15 @@ static void advance(cursor *c)
     c->has = lii_json_next(c->list, &c->at, NULL, &c->now);
 }
 
+/* Writes the results of one sender's records. The cursors and the count are right even if memory runs out. */
 static void divide(const batch_part *p, cursor *good, cursor *failed, lii_buf *out, int *n_failed)
 {
-    lii_json_value records = { NULL, 0, LII_JSON_NONE }, record, id;
+    lii_json_value records = lii_json_root(p->records.data, p->records.len), record, id;
     lii_json_writer w;
-    lii_buf mine, bad;
+    lii_buf bad;
     size_t at = 0;
 
-    lii_buf_init(&mine, out->allocator);
     lii_buf_init(&bad, out->allocator);
-    lii_buf_add_byte(&mine, '[');
-    lii_buf_add(&mine, p->records.data, p->records.len);
-    lii_buf_add_byte(&mine, ']');
-    if (mine.status == LI_OK)
-        records = lii_json_root(mine.data, mine.len);
     lii_json_begin(&w, out);
     lii_json_open(&w, '{');
     lii_json_key(&w, "records");
@@ -172,9 +167,8 @@ static void divide(const batch_part *p, cursor *good, cursor *failed, lii_buf *o
     lii_buf_add(out, bad.data, bad.len);
     lii_json_close(&w, ']');
     lii_json_close(&w, '}');
-    if (mine.status != LI_OK || bad.status != LI_OK)
+    if (bad.status != LI_OK)
         out->status = LI_E_NOMEM;
-    lii_buf_fini(&mine);
     lii_buf_fini(&bad);
 }
 
@@ -210,7 +204,7 @@ static void tell_part(const batch *b, const batch_part *p, const li_trigger_answ
     if (p->done)
         p->done(p->user, &mine);
     else if (!has_output)
-        report_lost(b->engine, b->name, has_lists && body.status == LI_OK ? (uint64_t)n_failed : p->n_records);
+        report_lost(b->engine, b->name, has_lists ? (uint64_t)n_failed : p->n_records);
     lii_buf_fini(&body);
 }
 
@@ -251,7 +245,7 @@ static li_status write_batch(li_slice name, const batch_part *first, lii_buf *te
     lii_buf_add(text, first->source.data, first->source.len);
     lii_buf_add_z(text, "\"records\":[");
     for (p = first; p; p = p->next) {
-        lii_buf_add(text, p->records.data, p->records.len);
+        lii_buf_add(text, p->records.data + 1, p->records.len - 2); /* without the brackets */
         lii_buf_add(text, ",", p->next != NULL);
     }
     lii_buf_add_z(text, "]}");
@@ -428,12 +422,14 @@ static batch_part *part_new(li_engine *engine, lii_json_value object, li_trigger
         lii_buf_add(&p->source, source.ptr, source.len);
         lii_buf_add_byte(&p->source, ',');
     }
+    lii_buf_add_byte(&p->records, '[');
     while (lii_json_next(records, &at, NULL, &record)) {
-        lii_buf_add(&p->records, ",", p->records.len > 0);
+        lii_buf_add(&p->records, ",", p->n_records > 0);
         write_record(engine, record, &p->records);
         p->n_records++;
         p->bytes += (lii_json_get(record, "data", LI_Z).len - 2) / 4 * 3;
     }
+    lii_buf_add_byte(&p->records, ']');
     if (p->records.status == LI_OK && p->source.status == LI_OK)
         return p;
     part_free(allocator, p);

@@ -397,6 +397,10 @@ void lii_occasion_deliver(li_trigger *t, lii_occasion *o, int is_first)
 {
     if (lii_deliver(t, o, is_first) == LI_OK)
         return;
+    if (is_first && t->type != LI_EVENT) { /* the sender waits for the function's result */
+        o->answer.status = 500;
+        o->answer.verdict = "failed";
+    }
     lii_trigger_failed(t, LI_E_NOMEM);
     lii_occasion_refuse(o, LI_E_NOMEM);
     atomic_fetch_add(&o->n_refused, 1);

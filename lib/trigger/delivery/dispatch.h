@@ -30,7 +30,7 @@ void lii_occasion_refuse(lii_occasion *o, li_status status);   /* an event was n
 void lii_occasion_settle(lii_occasion *o);
 /* One event to one trigger; takes over a reference to each, unless there is no memory. */
 li_status lii_deliver(li_trigger *t, lii_occasion *o, int is_first);
-/* The same, but it always takes over the references: an event counts as refused if memory runs out. */
+/* Like lii_deliver, but always takes over the references. Without memory, the event is refused, and a synchronous one fails. */
 void lii_occasion_deliver(li_trigger *t, lii_occasion *o, int is_first);
 /* t could not find its function. Returns 1 if the occasion has been passed on; see lii_kind_code.restart. */
 int lii_occasion_reroute(lii_occasion *o, const li_trigger *t);

@@ -1,6 +1,7 @@
 /* test_trigger_react.c - what services make of answers and of refusals: verdicts, tries, redrive, policies, the store. */
 #include <pthread.h>
 
+#include "support/scarce.h"
 #include "support/trigger_help.h"
 
 #define TOPIC "arn:aws:sns:us-east-1:000000000000:orders"
@@ -318,6 +319,47 @@ START_TEST(test_trg_122_a_buffer_waits_for_its_interval_and_each_producer_hears_
     ck_assert_int_eq(kept.runs, 1);
     advance_s(&w, 1);
     ck_assert_int_eq(kept.runs, 2);
+}
+END_TEST
+
+/* The function returns only the first sender's record. Returns whether the engine has made the allocation that fails. */
+static int share_a_batch_and_fail_an_allocation(int64_t n_before)
+{
+    static scarce memory;
+    static told one, two;
+    const li_allocator allocator = { &all_but_one_ops, &memory };
+    li_engine_options options = LI_ENGINE_OPTIONS_INIT;
+    int has_failed;
+
+    ck_assert_int_eq(li_engine_free(w.engine), LI_OK);
+    memory.left = -1;
+    options.clock = w.clock;
+    options.allocator = &allocator;
+    ck_assert_int_eq(li_engine_new(&w.engine, &options, NULL), LI_OK);
+    ck_assert_int_eq(li_services_add(w.engine, NULL), LI_OK);
+    add_function(w.engine, "keeper", keep_event, &kept);
+    add_trigger(&w, "firehose", "keeper", "f", "{\"deliveryStream\":\"d\"}");
+    kept.response = "{\"records\":[{\"recordId\":\"1\",\"result\":\"Ok\",\"data\":\"QQ==\"}]}";
+    put("1", &one);
+    put("2", &two);
+    memory.left = n_before;
+    advance_s(&w, 600);
+    has_failed = memory.left < 0;
+    memory.left = -1;
+    ck_assert_int_eq(two.n, 1);
+    check_contains(two.verdict, "failed");
+    if (two.body_len > 0)
+        check_at(two.body, "failed/0/rawData", "YWFh");
+    return has_failed;
+}
+
+START_TEST(test_trg_122_a_sender_hears_of_its_failed_record_although_memory_runs_out)
+{
+    int64_t n = 0;
+
+    while (share_a_batch_and_fail_an_allocation(n))
+        n++;
+    ck_assert_int_gt(n, 0);
 }
 END_TEST
 
@@ -845,6 +887,7 @@ Suite *suite_trigger_react(void)
     tcase_add_test(c, test_trg_122_a_full_buffer_does_not_wait);
     tcase_add_test(c, test_trg_123_a_batch_of_many_small_records_comes_back_whole);
     tcase_add_test(c, test_trg_123_failed_records_go_to_the_output_for_them);
+    tcase_add_test(c, test_trg_122_a_sender_hears_of_its_failed_record_although_memory_runs_out);
     tcase_add_test(c, test_trg_122_a_stream_whose_trigger_has_gone_tells_its_producers);
     tcase_add_test(c, test_trg_122_a_job_queue_takes_records_only_from_a_sender_that_gets_the_result);
     tcase_add_test(c, test_trg_120_121_a_state_gets_the_answer_or_an_error_by_name);
