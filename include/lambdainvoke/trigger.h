@@ -124,7 +124,8 @@ LI_API size_t li_trigger_each_at(li_engine *engine, const char *place, size_t pl
  *               the event that a function gets. s3 also accepts the notifications and test events of S3-compatible servers
  *   n_matched   receives the number of triggers that matched; may be NULL
  * Errors: LI_E_INVALID the kind or the source event is invalid, and nothing was delivered; LI_E_FULL limits.deliveries events await a retry;
- *         LI_E_CLOSED as for li_engine_shutdown; those of li_invoke_event. A stored engine refuses Firehose's records with LI_E_INVALID.
+ *         LI_E_CLOSED as for li_engine_shutdown; those of li_invoke_event.
+ *         A stored engine or a job queue refuses Firehose's records with LI_E_INVALID.
  * Threads: any, also inside a handler. Spec: TRG-5, TRG-7. */
 LI_API li_status li_trigger_occur(li_engine *engine, const char *kind, size_t kind_len, const char *occurrence,
                                   size_t occurrence_len, uint64_t *n_matched, li_error *err);
