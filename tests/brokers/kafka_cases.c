@@ -2,6 +2,7 @@
  * argument is the name of a case. Without one, it lists them. */
 #define WAIT_SECONDS 200 /* all cases share one broker, and some wait for its timeouts */
 
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/resource.h>
 #include <time.h>
@@ -188,18 +189,25 @@ END_TEST
 
 /* ---- offsets */
 
-START_TEST(recreated_topic_is_committed)
+/* The controller responds before the broker has replaced the topic, so this waits for the empty one. */
+static void recreate_topic(void)
 {
     rd_kafka_DeleteTopic_t *old = rd_kafka_DeleteTopic_new(topic);
 
-    create_topic(topic, 1);
-    send_to_each(1, 1000, 10);
-    member_join(&a);
-    WAIT_UNTIL(member_progress(&a).position == 1000);
     rd_kafka_DeleteTopics(there.producer, &old, 1, NULL, results);
     rd_kafka_DeleteTopic_destroy(old);
     await_result();
     create_topic(topic, 1);
+    WAIT_UNTIL(current_end(topic) == 0);
+}
+
+START_TEST(recreated_topic_is_committed)
+{
+    create_topic(topic, 1);
+    send_to_each(1, 1000, 10);
+    member_join(&a);
+    WAIT_UNTIL(member_progress(&a).position == 1000);
+    recreate_topic();
     send_to_each(1, 200, 10);
     WAIT_UNTIL(member_progress(&a).position == 200);
     ck_assert_int_eq(committed_of(there.servers, topic, topic, 0), 200);
@@ -242,15 +250,17 @@ static int gives_topic_ids(void)
 
 static void recreate_with_300_records(void)
 {
-    rd_kafka_DeleteTopic_t *old = rd_kafka_DeleteTopic_new(topic);
     rd_kafka_t *producer = producer_new(there.servers); /* a client remembers a deleted topic */
 
-    rd_kafka_DeleteTopics(there.producer, &old, 1, NULL, results);
-    rd_kafka_DeleteTopic_destroy(old);
-    await_result();
-    create_topic(topic, 1);
+    recreate_topic();
     produce_many(producer, topic, 0, 300, NEW_SIZE);
     rd_kafka_destroy(producer);
+}
+
+/* The broker deletes a topic's offsets a moment after the topic, and would delete a new commit with them. */
+static void await_deleted_offset(void)
+{
+    WAIT_UNTIL(committed_of(there.servers, topic, topic, 0) < 0);
 }
 
 /* A consumer has read 100 records when its topic is replaced by one that has 300. Returns 0 if the case is skipped. */
@@ -291,6 +301,7 @@ static void leave_commit_of_deleted_topic(int is_running)
     if (is_running)
         member_stop(&a);
     recreate_with_300_records();
+    await_deleted_offset();
     WAIT_UNTIL(rd_kafka_commit(consumer, commit, 0) == 0);
     rd_kafka_topic_partition_list_destroy(commit);
     rd_kafka_destroy(consumer);
@@ -345,6 +356,58 @@ START_TEST(recreated_topic_is_read_from_its_start_after_a_stop)
     prepare(&a);
     consume_values();
     WAIT_UNTIL(n_new == 300);
+}
+END_TEST
+
+static atomic_int are_ids_late;
+static rd_kafka_queue_t *_Atomic late_ids; /* holds the response with the topic's ID */
+static rd_kafka_queue_t *_Atomic asker;    /* the queue that it was meant for */
+
+struct rd_kafka_TopicCollection_s;
+
+/* This replaces librdkafka's function, to delay a response as a connection in its backoff does. */
+void rd_kafka_DescribeTopics(rd_kafka_t *client, const struct rd_kafka_TopicCollection_s *topics,
+                             const rd_kafka_AdminOptions_t *options, rd_kafka_queue_t *queue)
+{
+    __typeof__(rd_kafka_DescribeTopics) *describe = dlsym(RTLD_NEXT, __func__);
+
+    if (are_ids_late) {
+        asker = queue;
+        late_ids = queue = rd_kafka_queue_new(client);
+    }
+    describe(client, topics, options, queue);
+}
+
+static void set_enabled(const member *m, int is_enabled)
+{
+    ck_assert_int_eq(li_mapping_set_enabled(m->engine, li_mapping_get_uuid(m->mapping), LI_Z, is_enabled, NULL), LI_OK);
+}
+
+START_TEST(recreated_topic_keeps_its_new_offset_if_its_id_is_late)
+{
+    if (!gives_topic_ids())
+        return;
+    create_topic(topic, 1);
+    send_to_each(1, 100, 10);
+    member_join(&a);
+    WAIT_UNTIL(member_progress(&a).position == 100);
+    set_enabled(&a, 0);
+    commit_for_group(0, 100); /* this succeeds when the member has left */
+    recreate_with_300_records();
+    await_deleted_offset();
+    commit_for_group(0, 250);
+    are_ids_late = 1;
+    set_enabled(&a, 1);
+    WAIT_UNTIL(late_ids && rd_kafka_queue_length(late_ids) == 1);
+    are_ids_late = 0;
+    sleep(3); /* the backoff */
+    rd_kafka_queue_forward(late_ids, asker);
+    rd_kafka_queue_forward(late_ids, NULL); /* or the next call would empty the asker's queue */
+    rd_kafka_queue_destroy(late_ids);
+    WAIT_UNTIL(rd_kafka_queue_length(asker) == 0);
+    send_text("one more");
+    WAIT_UNTIL(member_progress(&a).position == 301);
+    ck_assert_int_eq(watch.n_handled, 100 + 51);
 }
 END_TEST
 
@@ -1026,6 +1089,7 @@ int main(int argc, char **argv)
                                  recreated_topic_is_read_from_its_start_after_a_stop,
                                  recreated_topic_is_read_from_its_start_after_a_kill,
                                  recreated_topic_is_read_from_its_start_after_a_mapping,
+                                 recreated_topic_keeps_its_new_offset_if_its_id_is_late,
                                  damaged_batch_stops_its_partition_until_it_is_repaired,
                                  dead_letter_at_the_size_limit_has_no_added_headers,
                                  transaction_markers_are_committed,

@@ -25,7 +25,8 @@ IF_NEWER const rd_kafka_Uuid_t *rd_kafka_TopicDescription_topic_id(const rd_kafk
 IF_NEWER int64_t rd_kafka_Uuid_least_significant_bits(const rd_kafka_Uuid_t *id);
 #endif
 
-enum { ASK_EVERY_MS = 30000, ASK_IN_DOUBT_MS = 1000, AWAIT_MS = 1000 };
+enum { ASK_EVERY_MS = 30000, ASK_IN_DOUBT_MS = 1000 };
+enum { AWAIT_MS = 12000 }; /* after an outage, librdkafka takes up to 10 seconds to connect to each broker again */
 
 static int gives_ids(void)
 {
@@ -158,7 +159,8 @@ void lii_kafka_topic_ids_refresh(lii_kafka *k)
     ask(k);
 }
 
-/* A lane that begins with an outdated ID repeats its first records. That is better than holding up the group. */
+/* A lane that begins with a deleted topic's ID is read from its start, even if the group has an offset in the new topic. That
+ * is better than holding up the group for good. Without an ID, the lane could skip records. */
 int lii_kafka_topic_ids_are_awaited(const lii_kafka *k)
 {
     return k->ids.is_asking && lii_kafka_real_ms() < k->ids.asked_ms + AWAIT_MS;
