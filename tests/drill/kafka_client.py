@@ -56,6 +56,15 @@ def delete_topic(servers: str, name: str) -> None:
     administer(servers, "DeleteTopics", rd.rd_kafka_DeleteTopic_new(name.encode()))
 
 
+def is_empty(servers: str, name: str, partition: int) -> bool:
+    """A client remembers that a topic was missing, so each call has a new one."""
+    client = open_client(PRODUCER, servers)
+    start, end = ctypes.c_int64(), ctypes.c_int64()
+    error = rd.rd_kafka_query_watermark_offsets(client, name.encode(), partition, ctypes.byref(start), ctypes.byref(end), TIMEOUT_MS)
+    rd.rd_kafka_destroy(client)
+    return bool(error == 0 and end.value == 0)
+
+
 def commit(client: Pointer, name: str, offsets: dict[int, int]) -> bool:
     """The broker refuses this while the group has members."""
     partitions = rd.rd_kafka_topic_partition_list_new(len(offsets))

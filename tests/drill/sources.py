@@ -158,6 +158,8 @@ class Kafka(Source):
         servers = os.environ["KAFKA_BROKERS"]
         kafka_client.delete_topic(servers, self.name)
         kafka_client.create_topic(servers, self.name, PARTITIONS)
+        # The controller responds before the broker has replaced the topic, and the old one would take the records.
+        cell.require("the new topic", lambda: all(kafka_client.is_empty(servers, self.name, partition) for partition in range(PARTITIONS)))
         client = kafka_client.open_client(kafka_client.CONSUMER, servers, self.name)
         offsets = Counter(partition for partition, item in self.backup if item not in unfinished)
         cell.require("the member's session to expire", lambda: kafka_client.commit(client, self.name, offsets))
