@@ -448,7 +448,7 @@ def write_wrapper(root: Path, folder: Path) -> None:
         return re.sub(r"#include <lambdainvoke/(\w+\.hpp)>\n", lambda match: inline(match[1]), sources.pop(name, ""))
 
     wrapper = re.sub(r"#if __has_include.*?#endif\n", "", inline("lambdainvoke.hpp"), flags=re.S)  # lambdainvoke.h has all headers
-    save(folder / "lambdainvoke.hpp", wrapper.replace("<lambdainvoke/lambdainvoke.h>", '"lambdainvoke.h"'))
+    save(folder / "lambdainvoke.hpp", re.sub(r"<lambdainvoke/\w+\.h>", '"lambdainvoke.h"', wrapper))
     for name, text in sources.items():
         save(folder / "include/lambdainvoke" / name, text)
 
