@@ -360,17 +360,36 @@ START_TEST(recreated_topic_is_read_from_its_start_after_a_stop)
 END_TEST
 
 static atomic_int are_ids_late;
+static atomic_int do_ids_time_out;
 static rd_kafka_queue_t *_Atomic late_ids; /* holds the response with the topic's ID */
 static rd_kafka_queue_t *_Atomic asker;    /* the queue that it was meant for */
 
 struct rd_kafka_TopicCollection_s;
 
-/* This replaces librdkafka's function, to delay a response as a connection in its backoff does. */
+/* A request with these options fails after two seconds, because no broker has that number. */
+static rd_kafka_AdminOptions_t *options_that_time_out(rd_kafka_t *client)
+{
+    rd_kafka_AdminOptions_t *options = rd_kafka_AdminOptions_new(client, RD_KAFKA_ADMIN_OP_ANY);
+    char error[256];
+
+    rd_kafka_AdminOptions_set_broker(options, 999, error, sizeof error);
+    rd_kafka_AdminOptions_set_request_timeout(options, 2000, error, sizeof error);
+    return options;
+}
+
+/* This replaces librdkafka's function, to delay a response as a connection in its backoff does, or to let the request fail. */
 void rd_kafka_DescribeTopics(rd_kafka_t *client, const struct rd_kafka_TopicCollection_s *topics,
                              const rd_kafka_AdminOptions_t *options, rd_kafka_queue_t *queue)
 {
     __typeof__(rd_kafka_DescribeTopics) *describe = dlsym(RTLD_NEXT, __func__);
 
+    if (do_ids_time_out) {
+        rd_kafka_AdminOptions_t *failing = options_that_time_out(client);
+
+        describe(client, topics, failing, queue);
+        rd_kafka_AdminOptions_destroy(failing);
+        return;
+    }
     if (are_ids_late) {
         asker = queue;
         late_ids = queue = rd_kafka_queue_new(client);
@@ -408,6 +427,19 @@ START_TEST(recreated_topic_keeps_its_new_offset_if_its_id_is_late)
     send_text("one more");
     WAIT_UNTIL(member_progress(&a).position == 301);
     ck_assert_int_eq(watch.n_handled, 100 + 51);
+}
+END_TEST
+
+START_TEST(topic_is_read_if_its_id_never_arrives)
+{
+    if (!gives_topic_ids())
+        return;
+    create_topic(topic, 1);
+    send_to_each(1, 100, 10);
+    do_ids_time_out = 1;
+    member_join(&a);
+    WAIT_UNTIL(member_progress(&a).position == 100);
+    ck_assert_int_eq(watch.n_handled, 100);
 }
 END_TEST
 
@@ -1090,6 +1122,7 @@ int main(int argc, char **argv)
                                  recreated_topic_is_read_from_its_start_after_a_kill,
                                  recreated_topic_is_read_from_its_start_after_a_mapping,
                                  recreated_topic_keeps_its_new_offset_if_its_id_is_late,
+                                 topic_is_read_if_its_id_never_arrives,
                                  damaged_batch_stops_its_partition_until_it_is_repaired,
                                  dead_letter_at_the_size_limit_has_no_added_headers,
                                  transaction_markers_are_committed,

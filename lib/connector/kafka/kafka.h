@@ -250,6 +250,7 @@ typedef struct lii_kafka {
     struct {
         rd_kafka_queue_t *results; /* NULL until the client's first request */
         uint64_t asked_ms;         /* by lii_kafka_real_ms */
+        uint64_t await_until_ms;   /* when an assignment stops waiting for them */
         uint32_t cluster;          /* a hash of its ID */
         int32_t is_asking;
         int32_t is_doubted;  /* there has been a sign of a change since the last request */

@@ -150,12 +150,14 @@ void lii_kafka_topic_ids_end(lii_kafka *k)
     k->ids.is_asking = 0;
 }
 
-/* The response to an earlier request is discarded, because it may be older than the assignment. */
+/* The response to an earlier request is discarded, because it may be older than the assignment. The wait is counted from
+ * here, so that requests which keep failing cannot extend it. */
 void lii_kafka_topic_ids_refresh(lii_kafka *k)
 {
     if (!gives_ids())
         return;
     lii_kafka_topic_ids_end(k);
+    k->ids.await_until_ms = lii_kafka_real_ms() + AWAIT_MS;
     ask(k);
 }
 
@@ -163,7 +165,7 @@ void lii_kafka_topic_ids_refresh(lii_kafka *k)
  * is better than holding up the group for good. Without an ID, the lane could skip records. */
 int lii_kafka_topic_ids_are_awaited(const lii_kafka *k)
 {
-    return k->ids.is_asking && lii_kafka_real_ms() < k->ids.asked_ms + AWAIT_MS;
+    return k->ids.is_asking && lii_kafka_real_ms() < k->ids.await_until_ms;
 }
 
 /* ---- commits */
