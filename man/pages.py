@@ -24,7 +24,7 @@ def read(*path):
         return f.read()
 
 
-DATE = "January 5, 2027"  # of every generated page; RELEASING.md says when to change it
+DATE = "January 10, 2027"  # of every generated page; RELEASING.md says when to change it
 RULES = dict(line.split("\t")[::2] for line in read("man", "semantics.tsv").splitlines() if not line.startswith("#"))
 ERROR_TEXTS = dict(re.findall(r'X\((LI_E_\w+), -?\d+, "([^"]+)"\)', read("include", "lambdainvoke", "status.h")))
 RULES_IN_PLACE_MAX = 6
